@@ -16,8 +16,8 @@ from moorage.cinder.service.admission import ADMISSION as SERVICE
 from moorage.cinder.service.holds import invariants
 from moorage.runtime.manifests import files as manifest_files
 from moorage.runtime.manifests.offline import lint
-from moorage.schema import Review
 from moorage.schema.fielderror import INDEX
+from moorage.schema.review import Review
 from moorage.schema.structural import check
 
 NOW = datetime(2026, 11, 30, tzinfo=UTC)

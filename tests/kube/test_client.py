@@ -33,7 +33,8 @@ from moorage.kube.errors import (
 )
 from moorage.kube.resources import CONFIG_MAPS, NAMESPACES, PODS
 from moorage.kube.watch import scope
-from moorage.schema import Kind, Resource
+from moorage.schema.kind import Kind
+from moorage.schema.model import Resource
 
 Serving = Any
 KEY = Key("default", "x")

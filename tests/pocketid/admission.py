@@ -5,7 +5,8 @@ from datetime import UTC, datetime
 from typing import Any
 
 from moorage.pocketid import SYSTEM
-from moorage.schema import Admission, FieldError, Review
+from moorage.schema.fielderror import FieldError
+from moorage.schema.review import Admission, Review
 
 NOW = datetime(2026, 11, 30, tzinfo=UTC)
 CASE_FOLDERS = {

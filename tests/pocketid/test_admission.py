@@ -10,7 +10,7 @@ from tests.keystone import folders
 from tests.keystone.folders import CASES
 
 from moorage.pocketid.oidcclient.admission import PRIVATE
-from moorage.schema import Review
+from moorage.schema.review import Review
 
 from .admission import BY_KIND, CASE_FOLDERS, NOW, admit, complete
 

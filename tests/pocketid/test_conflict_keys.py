@@ -9,7 +9,7 @@ from tests.keystone import folders
 from tests.keystone.folders import CASES
 
 from moorage.core.meta import JsonObject
-from moorage.schema import Review
+from moorage.schema.review import Review
 
 from .admission import BY_KIND, CASE_FOLDERS, NOW, complete
 

@@ -29,7 +29,7 @@ from moorage.kube.resources import MUTATING_WEBHOOKS, SECRETS, VALIDATING_WEBHOO
 from moorage.runtime.webhook.handler import BODY_LIMIT, serve
 from moorage.runtime.webhook.review import Webhooks
 from moorage.runtime.webhook.server import AdmissionServer, Files, SelfManagedCA, WebhookLocation
-from moorage.schema import Admission, Review, Verdict
+from moorage.schema.review import Admission, Review, Verdict
 
 from .webhooks import (
     ADMISSION,

@@ -11,7 +11,7 @@ from moorage.kube.client import Client
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.reconciler import Reconciler
 from moorage.runtime.spec import Event, Index
-from moorage.schema import Model, Resource, field
+from moorage.schema.model import Model, Resource, field
 
 from .widget import CONTROLLER, FINALIZER, KIND, WIDGETS, WidgetState, widget
 

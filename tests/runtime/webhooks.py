@@ -9,7 +9,8 @@ import aiohttp
 
 from moorage.core.meta import JsonObject
 from moorage.http.certificates import Pair
-from moorage.schema import Admission, FieldError, Review, Verdict, invalid, required, verdict
+from moorage.schema.fielderror import FieldError, invalid, required
+from moorage.schema.review import Admission, Review, Verdict, verdict
 
 from .widget import KIND, widget
 

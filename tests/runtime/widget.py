@@ -9,7 +9,8 @@ from moorage.core.outcome import Done, Outcome, Stalled, Waiting
 from moorage.kube.resources import CONFIG_MAPS
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import ControllerSpec, Event, Finalized, Report, Watch, owned
-from moorage.schema import Kind, Model, Resource, StoredCondition, conditions_field, field
+from moorage.schema.kind import Kind
+from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
 
 FINALIZER = "test.moorage.internal/widget"
 

@@ -8,11 +8,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorage.schema import Structural
 from moorage.schema.cel.engine import Bindings, CelBudgetError, CelError, CelOverloadError, Program
 from moorage.schema.cel.program import names_old
 from moorage.schema.cel.typecheck import check_source
 from moorage.schema.cel.values import escape
+from moorage.schema.structural import Structural
 
 
 @pytest.mark.slow

@@ -5,20 +5,12 @@ from typing import Any, ClassVar, Literal
 
 import pytest
 
-from moorage.schema import (
-    Admission,
-    Column,
-    Kind,
-    Model,
-    Resource,
-    Rule,
-    StoredCondition,
-    Verdict,
-    check,
-    conditions_field,
-    field,
-    validate_crd,
-)
+from moorage.schema.crd.validation import validate_crd
+from moorage.schema.kind import Kind
+from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
+from moorage.schema.review import Admission, Verdict
+from moorage.schema.rule import Column, Rule
+from moorage.schema.structural import check
 
 
 class SecretRef(Model):

@@ -8,11 +8,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from moorage.schema import Structural, check
 from moorage.schema.equality import same
 from moorage.schema.fielderror import ErrorType, FieldError, format_value, invalid, not_supported, too_long, too_many
 from moorage.schema.formats import FORMATS
 from moorage.schema.gopattern import compile_pattern, is_pattern
+from moorage.schema.structural import Structural, check
 
 NAMES = st.sampled_from(["a", "b", "c", "d-e", "f.g"])
 JSON: st.SearchStrategy[Any] = st.recursive(

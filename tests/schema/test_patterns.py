@@ -2,8 +2,8 @@
 
 import pytest
 
-from moorage.schema import Structural
 from moorage.schema.gopattern import BadPattern, compile_pattern
+from moorage.schema.structural import Structural
 
 
 def test_catastrophic_pattern_runs_in_linear_time() -> None:

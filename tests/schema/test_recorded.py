@@ -7,7 +7,8 @@ from typing import Any
 
 import pytest
 
-from moorage.schema import Structural, check, validate_crd_schema
+from moorage.schema.crd.validation import validate_crd_schema
+from moorage.schema.structural import Structural, check
 
 RECORDED = Path(__file__).parent / "recorded"
 OBJECTS = json.loads((RECORDED / "objects.json").read_text())

@@ -10,8 +10,8 @@ from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.storage.watch_cache import Change, Entry, WatchCache
 from moorage.core.addresses import is_ip_address
 from moorage.core.meta import JsonObject
-from moorage.schema import FieldError
-from moorage.schema import invalid as invalid_value
+from moorage.schema.fielderror import FieldError
+from moorage.schema.fielderror import invalid as invalid_value
 
 _NODE_PORTS = range(30000, 32768)
 _TRIES = 64

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from moorage.core.meta import JsonObject, ResourceType
-from moorage.schema import FieldError
+from moorage.schema.fielderror import FieldError
 
 
 class StatusError(Exception):

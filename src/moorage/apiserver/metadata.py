@@ -10,8 +10,16 @@ from moorage.apiserver.gotypes import is_integer
 from moorage.apiserver.resource_info import ServedType
 from moorage.core import names
 from moorage.core.meta import JsonObject, Key
-from moorage.schema import FieldError, forbidden, invalid, required, too_long
-from moorage.schema.fielderror import Verbatim, format_value, go_json
+from moorage.schema.fielderror import (
+    FieldError,
+    Verbatim,
+    forbidden,
+    format_value,
+    go_json,
+    invalid,
+    required,
+    too_long,
+)
 
 _ALPHABET = "bcdfghjklmnpqrstvwxz2456789"
 _STANDARD_FINALIZERS = ("orphan", "foregroundDeletion", "kubernetes")

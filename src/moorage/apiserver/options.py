@@ -9,8 +9,8 @@ from moorage.apiserver.codec import decode, go_json_error
 from moorage.apiserver.errors import StatusError, bad_request, invalid
 from moorage.apiserver.request import Request
 from moorage.core.meta import JsonObject, ResourceType
-from moorage.schema import FieldError, forbidden, not_supported, too_long
-from moorage.schema import invalid as invalid_value
+from moorage.schema.fielderror import FieldError, forbidden, not_supported, too_long
+from moorage.schema.fielderror import invalid as invalid_value
 
 _META = ResourceType("meta.k8s.io", "v1", "ListOptions", "listoptions")
 _DELETE = ResourceType("meta.k8s.io", "v1", "DeleteOptions", "deleteoptions")

@@ -11,9 +11,10 @@ from moorage.apiserver.errors import NoSuchPage, bad_request, invalid, no_such_r
 from moorage.apiserver.request import Target
 from moorage.apiserver.resource_info import ServedType
 from moorage.core.meta import JsonObject, Key, ResourceType
-from moorage.schema import Compiler, Structural
-from moorage.schema import invalid as invalid_value
+from moorage.schema.fielderror import invalid as invalid_value
+from moorage.schema.node import Compiler
 from moorage.schema.patch.types import builtin_definitions
+from moorage.schema.structural import Structural
 
 OBJECT_META = "io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta"
 _SHARED_STORAGE = {("events.k8s.io", "events"): "events"}

@@ -6,7 +6,8 @@ from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
 
 from moorage.core.meta import JsonObject, ResourceType
-from moorage.schema import Compiler, Structural
+from moorage.schema.node import Compiler
+from moorage.schema.structural import Structural
 
 
 @dataclass(frozen=True, eq=False)

@@ -4,7 +4,7 @@ from typing import Any
 
 from moorage.apiserver.resource_info import ServedType
 from moorage.core.meta import JsonObject
-from moorage.schema import FieldError, invalid
+from moorage.schema.fielderror import FieldError, invalid
 
 _DEFAULTS = {"specReplicasPath": ".spec.replicas", "statusReplicasPath": ".status.replicas", "labelSelectorPath": ""}
 _MOST = 2**31 - 1

@@ -13,9 +13,11 @@ from moorage.apiserver.request import Request
 from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.scalepaths import scale_errors
 from moorage.core.meta import JsonObject
-from moorage.schema import ErrorType, FieldError, Verdict, validate_crd
-from moorage.schema import invalid as invalid_value
+from moorage.schema.crd.validation import validate_crd
+from moorage.schema.fielderror import ErrorType, FieldError
+from moorage.schema.fielderror import invalid as invalid_value
 from moorage.schema.node import has_rules
+from moorage.schema.review import Verdict
 
 _SHOWN_WARNINGS = 100
 _BLOCKING = {

@@ -14,7 +14,8 @@ from moorage.runtime.system import System
 if TYPE_CHECKING:
     from moorage.runtime.install import Access
     from moorage.runtime.spec import ControllerSpec
-    from moorage.schema import Admission, Kind
+    from moorage.schema.kind import Kind
+    from moorage.schema.review import Admission
 
     KINDS: tuple[Kind[Any], ...]
     ADMISSIONS: tuple[Admission, ...]

@@ -10,7 +10,8 @@ from typing import Any, Literal
 import yaml
 
 from moorage.core.meta import JsonObject
-from moorage.schema import Admission, Kind
+from moorage.schema.kind import Kind
+from moorage.schema.review import Admission
 
 from .pruning import NO_PRUNING, SYNC_OPTIONS
 

@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from moorage.runtime.install import Access
     from moorage.runtime.spec import ControllerSpec
-    from moorage.schema import Admission, Kind
+    from moorage.schema.kind import Kind
+    from moorage.schema.review import Admission
 
 
 @dataclass(frozen=True)

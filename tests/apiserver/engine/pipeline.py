@@ -18,8 +18,9 @@ from moorage.apiserver.builtin import (
 )
 from moorage.apiserver.patch import PatchError, json_patch, merge_patch, strategic_merge
 from moorage.core.meta import JsonObject, ResourceType
-from moorage.schema import FieldError, Structural
+from moorage.schema.fielderror import FieldError
 from moorage.schema.patch.types import builtin_definitions
+from moorage.schema.structural import Structural
 
 DATA = Path(__file__).parents[3] / "src/moorage/apiserver/data"
 NOW = "2020-01-01T00:00:00Z"

@@ -12,9 +12,8 @@ from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.storage.watch_cache import encode
 from moorage.apiserver.write import type_map
 from moorage.core.meta import JsonObject, ResourceType
-from moorage.schema import FieldError
-from moorage.schema import invalid as invalid_value
-from moorage.schema.fielderror import Verbatim, go_json
+from moorage.schema.fielderror import FieldError, Verbatim, go_json
+from moorage.schema.fielderror import invalid as invalid_value
 
 
 class Reviews:

@@ -12,7 +12,7 @@ from moorage.apiserver.request import Request, Response
 from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.storage.watch_cache import encode
 from moorage.core.meta import JsonObject, ResourceType
-from moorage.schema import invalid as invalid_value
+from moorage.schema.fielderror import invalid as invalid_value
 
 _REQUEST = ResourceType("authentication.k8s.io", "v1", "TokenRequest", "tokenrequests")
 _POD = ResourceType("", "v1", "Pod", "pods")

@@ -21,7 +21,7 @@ from moorage.apiserver.builtin.fields import (
 )
 from moorage.core import names
 from moorage.core.quantity import parse_quantity
-from moorage.schema import duplicate, invalid, required
+from moorage.schema.fielderror import duplicate, invalid, required
 
 _AMOUNTS = ("cpu", "ephemeral-storage", "memory")
 _RESOURCE_FIELDS = tuple(f"{kind}.{name}" for kind in ("limits", "requests") for name in _AMOUNTS)

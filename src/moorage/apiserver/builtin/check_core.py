@@ -23,8 +23,7 @@ from moorage.apiserver.builtin.fields import (
 )
 from moorage.core import names
 from moorage.core.meta import JsonObject
-from moorage.schema import duplicate, forbidden, invalid, required, too_long
-from moorage.schema.fielderror import Verbatim, go_json
+from moorage.schema.fielderror import Verbatim, duplicate, forbidden, go_json, invalid, required, too_long
 
 _LIMIT = 1024 * 1024
 _FIXED = "field is immutable when `immutable` is set"

@@ -8,7 +8,7 @@ from moorage.apiserver.builtin.check_volumes import check_volumes
 from moorage.apiserver.builtin.fields import Errors, annotation_keys, invalid_each, labels, one_of
 from moorage.core import names
 from moorage.core.meta import JsonObject
-from moorage.schema import forbidden, invalid, required
+from moorage.schema.fielderror import forbidden, invalid, required
 
 RESTARTS = ("Always", "OnFailure", "Never")
 _DNS = ("ClusterFirstWithHostNet", "ClusterFirst", "Default", "None")

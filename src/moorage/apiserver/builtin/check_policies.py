@@ -18,8 +18,7 @@ from moorage.apiserver.builtin.fields import (
 )
 from moorage.core import names
 from moorage.core.meta import JsonObject
-from moorage.schema import duplicate, forbidden, invalid, required
-from moorage.schema.fielderror import Verbatim, go_json
+from moorage.schema.fielderror import Verbatim, duplicate, forbidden, go_json, invalid, required
 
 _RBAC = "rbac.authorization.k8s.io"
 _VERSIONS = ("v1", "v1beta1")

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from moorage.apiserver.builtin.fields import Errors, only_first, require_value, unique_label
-from moorage.schema import forbidden, invalid, required
+from moorage.schema.fielderror import forbidden, invalid, required
 
 _FILE_FIELDS = ("metadata.name", "metadata.namespace", "metadata.uid", "metadata.labels", "metadata.annotations")
 ENVIRONMENT_FIELDS = (

@@ -18,8 +18,7 @@ from moorage.apiserver.builtin.fields import (
     unchanged,
 )
 from moorage.core.meta import JsonObject
-from moorage.schema import ErrorType, FieldError, forbidden, invalid, required
-from moorage.schema.fielderror import Verbatim, go_json
+from moorage.schema.fielderror import ErrorType, FieldError, Verbatim, forbidden, go_json, invalid, required
 
 _UNMATCHED = "`selector` does not match template `labels`"
 _UID_LABEL = "batch.kubernetes.io/controller-uid"

@@ -6,7 +6,7 @@ from moorage.apiserver.builtin import check_core, check_policies, check_workload
 from moorage.apiserver.builtin.check_pods import check_pod
 from moorage.apiserver.builtin.fields import Errors
 from moorage.core.meta import JsonObject, ResourceType
-from moorage.schema import FieldError
+from moorage.schema.fielderror import FieldError
 
 _RULES: dict[tuple[str, str], Callable[[JsonObject, JsonObject | None], Errors]] = {
     ("", "ConfigMap"): check_core.check_config_map,

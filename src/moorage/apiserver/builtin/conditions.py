@@ -5,9 +5,9 @@ from typing import Any
 
 from moorage.apiserver.builtin.fields import Errors, invalid_each
 from moorage.core import names
-from moorage.schema import duplicate, forbidden, invalid, required
 from moorage.schema.cel.engine import CelError, Program
 from moorage.schema.cel.program import reads
+from moorage.schema.fielderror import duplicate, forbidden, invalid, required
 
 VARIABLES = ("object", "oldObject", "request")
 _MOST = 64

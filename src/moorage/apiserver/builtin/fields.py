@@ -10,7 +10,7 @@ from moorage.core import names
 from moorage.core.meta import JsonObject
 from moorage.core.quantity import parse_quantity
 from moorage.core.selectors import from_wire
-from moorage.schema import ErrorType, FieldError, duplicate, forbidden, invalid, not_found, required
+from moorage.schema.fielderror import ErrorType, FieldError, duplicate, forbidden, invalid, not_found, required
 
 type Errors = Iterator[FieldError]
 

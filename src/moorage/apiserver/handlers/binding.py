@@ -10,7 +10,7 @@ from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.storage.watch_cache import Stale, encode
 from moorage.apiserver.write import other_uid
 from moorage.core.meta import JsonObject, ResourceType
-from moorage.schema import FieldError, not_supported, required
+from moorage.schema.fielderror import FieldError, not_supported, required
 
 _BINDING = ResourceType("", "v1", "Binding", "bindings")
 _PLACE = ResourceType("", "v1", "Binding", "pods/binding")

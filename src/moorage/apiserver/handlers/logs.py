@@ -16,8 +16,8 @@ from moorage.apiserver.registry import key_of_target
 from moorage.apiserver.request import Request, Response
 from moorage.apiserver.resource_info import ServedType
 from moorage.core.meta import JsonObject, ResourceType
-from moorage.schema import FieldError, forbidden
-from moorage.schema import invalid as invalid_value
+from moorage.schema.fielderror import FieldError, forbidden
+from moorage.schema.fielderror import invalid as invalid_value
 
 _OPTIONS = ResourceType("", "v1", "PodLogOptions", "podlogoptions")
 _LINE = re.compile(rb"(\d{4}-\d\d-\d\dT\S+) (?:stdout|stderr) [FP] ")

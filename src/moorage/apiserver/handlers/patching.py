@@ -18,8 +18,8 @@ from moorage.apiserver.request import Request, Response
 from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.write import Edit, Written, type_map, write_object
 from moorage.core.meta import JsonObject, Key, ResourceType
-from moorage.schema import forbidden, required
-from moorage.schema import invalid as invalid_value
+from moorage.schema.fielderror import forbidden, required
+from moorage.schema.fielderror import invalid as invalid_value
 
 JSON_PATCH = "application/json-patch+json"
 MERGE = "application/merge-patch+json"

@@ -17,7 +17,7 @@ from moorage.apiserver.storage.watch_cache import encode
 from moorage.apiserver.write import Edit, write_object
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.core.selectors import text_of
-from moorage.schema import invalid as invalid_value
+from moorage.schema.fielderror import invalid as invalid_value
 
 _SCALE = ResourceType("autoscaling", "v1", "Scale", "scales")
 

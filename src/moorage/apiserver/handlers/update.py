@@ -11,7 +11,7 @@ from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.write import Edit, write_object
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject, ResourceType
-from moorage.schema import invalid as invalid_value
+from moorage.schema.fielderror import invalid as invalid_value
 
 _NEEDS_VERSION = {("coordination.k8s.io", "leases"), ("apiextensions.k8s.io", "customresourcedefinitions")}
 _CREATE_ON_UPDATE = {

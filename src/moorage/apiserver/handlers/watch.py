@@ -20,7 +20,7 @@ from moorage.apiserver.storage.watch_cache import Change, Entry, encode
 from moorage.apiserver.views import bytes_of, object_of
 from moorage.apiserver.watcher import Watcher
 from moorage.core.meta import JsonObject, ResourceType
-from moorage.schema import FieldError, forbidden, not_supported
+from moorage.schema.fielderror import FieldError, forbidden, not_supported
 
 _LIST_OPTIONS = ResourceType("meta.k8s.io", "v1", "ListOptions", "listoptions")
 _WRITE = 64 * 1024

@@ -14,7 +14,7 @@ from moorage.core.meta import JsonObject, Key, ResourceType
 if TYPE_CHECKING:
     from moorage.kube.client import Client
     from moorage.runtime.manifests.files import Manifest
-    from moorage.schema import Kind
+    from moorage.schema.kind import Kind
 
 
 FIELD_MANAGER: Final = "kubectl"

@@ -11,7 +11,7 @@ from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.kube.client import Client
 from moorage.kube.resources import CRDS
 from moorage.runtime.manifests.offline import Finding, lint
-from moorage.schema import Kind
+from moorage.schema.kind import Kind
 
 
 class MigrationReport(NamedTuple):

@@ -9,8 +9,7 @@ from moorage.apiserver.resource_info import ServedType
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject
 from moorage.core.secret_data import decode_value
-from moorage.schema import ErrorType, FieldError, forbidden, invalid
-from moorage.schema.fielderror import NO_VALUE
+from moorage.schema.fielderror import NO_VALUE, ErrorType, FieldError, forbidden, invalid
 
 _QUOTE = "must be text, but YAML reads this value as {}; put it in quotes"
 _TYPES = {bool: "a boolean", int: "a number", float: "a number", dict: "an object", list: "a list"}

@@ -4,7 +4,7 @@ import re
 from typing import Final
 
 from moorage.runtime.manifests.offline import Finding
-from moorage.schema import ErrorType
+from moorage.schema.fielderror import ErrorType
 
 _MERGE_RULES: Final = "give the groups with one rule that has `groups` and a `whitelist`"
 _PATTERN: Final = "match the values with a pattern and `regex: true`, or admit a group instead of its members"

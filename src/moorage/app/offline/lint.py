@@ -16,7 +16,7 @@ from moorage.runtime.manifests import gitops
 from moorage.runtime.manifests.definitions import Override, keep_last
 from moorage.runtime.manifests.files import Manifest, Note
 from moorage.runtime.manifests.offline import Finding, LintResult, kinds_in, lint, path_of
-from moorage.schema import FieldError
+from moorage.schema.fielderror import FieldError
 
 _DATA_KINDS = ("Secret", "ConfigMap")
 _CINDER_KINDS = frozenset({"Cinder", "CinderBackend", "CinderBackupBackend"})

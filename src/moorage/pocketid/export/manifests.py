@@ -14,7 +14,7 @@ from moorage.pocketid.types.oidcclient import KIND as CLIENT
 from moorage.pocketid.types.user import KIND as USER
 from moorage.pocketid.types.usergroup import KIND as GROUP
 from moorage.runtime.manifests.offline import lint
-from moorage.schema import Kind
+from moorage.schema.kind import Kind
 
 from .clients import client_draft
 from .drafts import (

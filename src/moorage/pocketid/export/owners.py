@@ -15,7 +15,7 @@ from moorage.pocketid.types.usergroup import KIND as GROUP
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
-    from moorage.schema import Kind
+    from moorage.schema.kind import Kind
 
 IDS: Final[Mapping[str, str]] = {
     CLIENT.kind: "clientID",

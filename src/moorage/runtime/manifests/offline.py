@@ -14,7 +14,8 @@ from moorage.core.redaction import without_credentials
 from moorage.core.spelling import did_you_mean
 from moorage.runtime.manifests.files import Note
 from moorage.runtime.overrides import override_warnings
-from moorage.schema import Admission, FieldError, Review
+from moorage.schema.fielderror import FieldError
+from moorage.schema.review import Admission, Review
 from moorage.schema.structural import blocks_rules
 
 _OURS = re.compile(r"(^|\.)(c5c3\.io|moorage\.internal|pocketid\.internal)$")
@@ -270,7 +271,7 @@ def _type_of(obj: JsonObject) -> tuple[str, str]:
 
 
 def _name_errors(key: Key) -> list[FieldError]:
-    from moorage.schema import invalid, required
+    from moorage.schema.fielderror import invalid, required
 
     if not key.name:
         return [required("metadata.name", "name or generateName is required")]

@@ -18,9 +18,8 @@ from moorage.keystone.backend.settings.federation.admission import check_provide
 from moorage.keystone.backend.settings.ldap.options import KNOWN, WRITABLE
 from moorage.keystone.backend.settings.ldap.variant import OPTIONS, OWNED, TypedOption, denial
 from moorage.keystone.types.backend import KIND
-from moorage.schema import Verdict
 from moorage.schema.fielderror import FieldError
-from moorage.schema.review import Review
+from moorage.schema.review import Review, Verdict
 from moorage.schema.structural import blocks_rules
 
 NOW = datetime(2026, 11, 30, tzinfo=UTC)

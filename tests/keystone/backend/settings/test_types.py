@@ -9,7 +9,7 @@ from moorage.keystone.backend.controller import CONTROLLER
 from moorage.keystone.backend.settings.ldap.variant import OPTIONS
 from moorage.keystone.types import backend
 from moorage.keystone.types.backend import FINALIZER, KIND
-from moorage.schema import validate_crd_schema
+from moorage.schema.crd.validation import validate_crd_schema
 
 SPEC: dict[str, Any] = KIND.schema()["properties"]["spec"]
 NAME = "^[A-Za-z0-9_-]+$"
