@@ -7,7 +7,6 @@ sidecar, and its peak RSS is read after it has passed on logins from eight clien
 
 import asyncio
 import random
-import sys
 from collections.abc import Callable
 from contextlib import AsyncExitStack
 from functools import partial
@@ -21,6 +20,7 @@ from tests.delegation.harness import Service
 from tests.delegation.static_keystone import STATIC_CLOUD, static_user
 from tests.delegation.workloads import harness
 from tests.real.delegation.cloud import Cloud, running_cloud
+from tests.real.environments import SYSTEM_PYTHON
 from tests.real.keystone import PASSWORD
 from tests.real.process import Command, running
 
@@ -128,7 +128,7 @@ async def _agent(plan: Plan, service: Service, cluster: harness.Issuer) -> Row:
     (folder / "token").write_text(_token(service, cluster, "template"))
     clouds = folder / "clouds.yaml"
     url = harness.audience(service, "template")
-    argv = [sys.executable, AGENT, url, f"--token-file={folder}/token", f"--dir={folder}"]
+    argv = [SYSTEM_PYTHON, AGENT, url, f"--token-file={folder}/token", f"--dir={folder}"]
 
     with running(Command("agent", argv, folder), ready=clouds.exists) as process:
         auth = yaml.safe_load(clouds.read_text())["clouds"]["workload"]["auth"]

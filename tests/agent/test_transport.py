@@ -10,8 +10,9 @@ from types import SimpleNamespace
 import pytest
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
-from tests.agent.harness import python
+from tests.agent.harness import COMMAND, python
 from tests.real.certificates import Authority
+from tests.real.environments import SYSTEM_PYTHON
 
 
 @asynccontextmanager
@@ -154,7 +155,8 @@ async def test_a_proxy_gets_only_tunnels(cloud, run, cluster, token_file):
 
 @pytest.mark.slow
 async def test_large_requests_and_many_logins_stay_under_30_mib(cloud, start_sidecar):
-    sidecar = await start_sidecar(cloud.url, OS_CACERT=cloud.ca_file)
+    """The agent's image has Debian's Python. Other builds need several MiB more before they run anything."""
+    sidecar = await start_sidecar(cloud.url, command=(SYSTEM_PYTHON, *COMMAND[1:]), OS_CACERT=cloud.ca_file)
 
     async def send(request):
         reader, writer = await asyncio.open_connection("127.0.0.1", sidecar.port)

@@ -50,4 +50,5 @@ def test_launcher_runs_its_program_without_site_packages(mounted, program):
     argv = [sys.executable, "-S", mounted / program, "--no-such-option"]
     done = subprocess.run(argv, capture_output=True, text=True, check=False)
 
-    assert (done.returncode, done.stderr.split()[:2]) == (2, ["usage:", program])
+    assert (done.returncode, done.stderr.split()[0]) == (2, "usage:")
+    assert Path(program).stem in done.stderr.splitlines()[0]

@@ -6,6 +6,7 @@ commands, the GitOps health checks and the metrics all read it.
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from enum import Enum, StrEnum, auto
 from typing import Any, Final
 
@@ -149,3 +150,13 @@ def _summary(found: Sequence[Health], next_command: str) -> Health:
 
     worst = max(unmet, key=lambda item: (item.is_failing, item.blocks_success))
     return Health(worst.verdict, worst.reason, worst.message, worst.next_command or next_command)
+
+
+@dataclass(frozen=True, slots=True)
+class Refusal:
+    """`requests` has the values of the probe-at annotation that were answered. Each new one permits an attempt."""
+
+    cause: Check
+    count: int
+    retry_at: datetime
+    requests: frozenset[str]

@@ -11,19 +11,9 @@ from datetime import datetime
 from weakref import WeakValueDictionary
 
 from moorage.core.backoff import lockout_delay
-from moorage.core.health import PROBE_AT, Check, Result
+from moorage.core.health import PROBE_AT, Check, Refusal, Result
 from moorage.core.meta import JsonObject, annotations_of, status_of
 from moorage.core.timestamps import format_timestamp
-
-
-@dataclass(frozen=True, slots=True)
-class Refusal:
-    """`requests` has the values of the probe-at annotation that were answered. Each new one permits an attempt."""
-
-    cause: Check
-    count: int
-    retry_at: datetime
-    requests: frozenset[str]
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,8 +14,11 @@ cases:
   wrong-type-replaced-by-another: {old: *mistyped, new: {extraConfig: {token: {expiration: hunter2}}}, errors: *expiration}
   wrong-type-in-another-spelling:
     new: {image: {tag: 29.0.2}, extraConfig: {Token: {expiration: 1h}, assignment: {cache_time: soon}}}
-    errors: ["spec.extraConfig[Token][expiration]", "spec.extraConfig[assignment][cache_time]"]
-    warnings: [spec.extraConfig, spec.extraConfig]
+    errors:
+      - spec.extraConfig[Token]
+      - spec.extraConfig[assignment]
+      - spec.extraConfig[Token][expiration]
+      - spec.extraConfig[assignment][cache_time]
   wrong-choice:
     new: {extraConfig: {identity: {password_hash_algorithm: md5}}}
     errors: ["spec.extraConfig[identity][password_hash_algorithm]"]

@@ -69,11 +69,9 @@ def test_only_a_listener_with_bundles_identifies_a_client(tls, certificate, ca, 
     assert tls.peer_id(None, time.time()) is None
 
 
-def test_certificate_without_a_verified_chain_is_refused(tls, monkeypatch):
+def test_certificate_without_a_verified_chain_is_refused(tls):
     """OpenSSL keeps no chain for a resumed session."""
-    monkeypatch.setattr("moorage.delegation.spiffe.tls._verified_chain", lambda _connection: [])
-
-    assert_refused(tls, Mock(ssl.SSLObject))
+    assert_refused(tls, Mock(ssl.SSLObject, get_verified_chain=list))
 
 
 def test_svid_is_valid_from_its_first_to_its_last_second(tls, ca, heat):

@@ -2,9 +2,8 @@
 
 from datetime import datetime
 
-from moorage.core.health import Check, Result
+from moorage.core.health import Check, Refusal, Result
 from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY, KeystoneIdentityBackend
-from moorage.runtime.lockouts import Refusal
 
 from .settings.federation.sidecar import federated, provider_name
 

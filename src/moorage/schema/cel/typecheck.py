@@ -35,6 +35,7 @@ _TYPE_NAMES: Final = (
 )  # fmt: skip
 _SELECT: Final = re.compile(r"expression of type '(.+)' cannot be the operand of a select operation")
 _SIMPLE: Final = re.compile(r"\w+\(\) variable name must be a simple identifier")
+_MACRO_START: Final = re.compile(r"\.(all|exists|exists_one|filter|map)\(\s*$")
 _PLACE: Final = re.compile(r"<input>:(\d+):(\d+)")
 
 _SCALARS: Final = {"string": "string", "integer": "int", "number": "double", "boolean": "bool"}
@@ -302,7 +303,9 @@ def _reword(text: str, before: str) -> str:
     """Reword an error like kube-apiserver, which shows methods as `target.(arguments)`."""
     for engine, shown in _TYPE_NAMES:
         text = text.replace(engine, shown)
-    text = _SIMPLE.sub("argument must be a simple name", text)
+    is_reserved_variable = text.startswith("reserved identifier") and _MACRO_START.search(before)
+    if is_reserved_variable or _SIMPLE.search(text):
+        return "argument must be a simple name"
     if found := _SELECT.fullmatch(text):
         return f"type '{found[1]}' does not support field selection"
     found = _CALL.fullmatch(text)

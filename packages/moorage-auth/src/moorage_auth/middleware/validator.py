@@ -90,9 +90,12 @@ class Validator:
 @lru_cache(maxsize=1024)
 def verified_payload(token: str, key: jwt.PyJWK, domain_id: str, audiences: tuple[str, ...], clock_skew: int) -> str:
     """Run the checks that stay true once they pass. Expiry, revocation and the key's withdrawal are not among them."""
+    # PyJWT 2.8, which OpenStack 2024.1 has, accepts no PyJWK. Releases with jwt.Key warn about a bare key.
+    verifier = key if hasattr(jwt, "Key") else key.key
+
     try:
         claims = jwt.decode(
-            token, key.key, [ALGORITHM], audience=audiences, leeway=clock_skew, options={"verify_exp": False}
+            token, verifier, [ALGORITHM], audience=audiences, leeway=clock_skew, options={"verify_exp": False}
         )
     except jwt.InvalidAudienceError as error:
         signed = jwt.decode(token, options={"verify_signature": False})  # the signature was checked before the audience
