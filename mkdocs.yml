@@ -122,6 +122,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/keystone.md
           - reference/externalkeystone.md
           - reference/keystoneidentitybackend.md
+          - reference/keystoneproject.md
           - reference/cinder.md
           - reference/cinderbackend.md
           - reference/cinderbackupbackend.md
@@ -143,6 +144,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/limits.md
       - Systems:
           - reference/keystone-operations.md
+          - reference/projects.md
           - reference/ldap.md
           - reference/federation.md
           - reference/providers.md

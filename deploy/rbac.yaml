@@ -79,6 +79,27 @@ rules:
   verbs:
   - update
 - apiGroups:
+  - keystone.openstack.c5c3.io
+  resources:
+  - keystoneprojects
+  verbs:
+  - get
+  - list
+  - watch
+  - patch
+- apiGroups:
+  - keystone.openstack.c5c3.io
+  resources:
+  - keystoneprojects/status
+  verbs:
+  - patch
+- apiGroups:
+  - keystone.openstack.c5c3.io
+  resources:
+  - keystoneprojects/finalizers
+  verbs:
+  - update
+- apiGroups:
   - cinder.openstack.c5c3.io
   resources:
   - cinders
@@ -599,6 +620,7 @@ rules:
   - keystones
   - keystoneidentitybackends
   - externalkeystones
+  - keystoneprojects
   verbs:
   - get
   - list
@@ -648,6 +670,7 @@ rules:
   - keystones
   - keystoneidentitybackends
   - externalkeystones
+  - keystoneprojects
   verbs:
   - get
   - list

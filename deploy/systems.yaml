@@ -6,6 +6,7 @@ systems:
     - Keystone
     - KeystoneIdentityBackend
     - ExternalKeystone
+    - KeystoneProject
     rules:
     - apiGroups:
       - keystone.openstack.c5c3.io
@@ -68,6 +69,27 @@ systems:
       - keystone.openstack.c5c3.io
       resources:
       - externalkeystones/finalizers
+      verbs:
+      - update
+    - apiGroups:
+      - keystone.openstack.c5c3.io
+      resources:
+      - keystoneprojects
+      verbs:
+      - get
+      - list
+      - watch
+      - patch
+    - apiGroups:
+      - keystone.openstack.c5c3.io
+      resources:
+      - keystoneprojects/status
+      verbs:
+      - patch
+    - apiGroups:
+      - keystone.openstack.c5c3.io
+      resources:
+      - keystoneprojects/finalizers
       verbs:
       - update
     - apiGroups:

@@ -79,6 +79,31 @@ webhooks:
     - externalkeystones
     scope: Namespaced
   reinvocationPolicy: IfNeeded
+- name: mutate.keystoneprojects.keystone.openstack.c5c3.io
+  admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: moorage-webhook
+      namespace: moorage-system
+      path: /mutate-keystone-openstack-c5c3-io-v1alpha1-keystoneproject
+      port: 443
+  failurePolicy: Fail
+  matchPolicy: Equivalent
+  sideEffects: None
+  timeoutSeconds: 10
+  rules:
+  - apiGroups:
+    - keystone.openstack.c5c3.io
+    apiVersions:
+    - v1alpha1
+    operations:
+    - CREATE
+    - UPDATE
+    resources:
+    - keystoneprojects
+    scope: Namespaced
+  reinvocationPolicy: IfNeeded
 - name: mutate.cinders.cinder.openstack.c5c3.io
   admissionReviewVersions:
   - v1
@@ -381,6 +406,30 @@ webhooks:
     - UPDATE
     resources:
     - externalkeystones
+    scope: Namespaced
+- name: validate.keystoneprojects.keystone.openstack.c5c3.io
+  admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: moorage-webhook
+      namespace: moorage-system
+      path: /validate-keystone-openstack-c5c3-io-v1alpha1-keystoneproject
+      port: 443
+  failurePolicy: Fail
+  matchPolicy: Equivalent
+  sideEffects: None
+  timeoutSeconds: 10
+  rules:
+  - apiGroups:
+    - keystone.openstack.c5c3.io
+    apiVersions:
+    - v1alpha1
+    operations:
+    - CREATE
+    - UPDATE
+    resources:
+    - keystoneprojects
     scope: Namespaced
 - name: validate.cinders.cinder.openstack.c5c3.io
   admissionReviewVersions:

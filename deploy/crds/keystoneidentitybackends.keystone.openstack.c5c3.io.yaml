@@ -1743,6 +1743,30 @@ spec:
                     description: Groups and their role assignments.
                     x-kubernetes-list-type: atomic
                     default: []
+              projects:
+                type: object
+                additionalProperties:
+                  type: object
+                  description: The state of the roles that one KeystoneProject declares for this backend's groups.
+                  properties:
+                    revision:
+                      type: string
+                      description: Identifies the entries that this describes.
+                    reason:
+                      type: string
+                      description: Why they are not in effect. Absent if they are.
+                    message:
+                      type: string
+                      description: The cause and the fix, in words.
+                    unresolved:
+                      type: object
+                      additionalProperties:
+                        type: string
+                      description: The entries that name something missing, each with the assignment that stays in its place,
+                        if any.
+                  required:
+                  - revision
+                description: The roles that KeystoneProjects declare, by resource name. Each project reports its own.
               ownsRoles:
                 type: boolean
                 description: Whether roleOwnership All is enforced.

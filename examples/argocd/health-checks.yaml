@@ -122,6 +122,7 @@ data:
     return { status = "Progressing", message = ready.message }
   resource.customizations.health.keystone.openstack.c5c3.io_KeystoneIdentityBackend: *health
   resource.customizations.health.keystone.openstack.c5c3.io_ExternalKeystone: *health
+  resource.customizations.health.keystone.openstack.c5c3.io_KeystoneProject: *health
   resource.customizations.health.cinder.openstack.c5c3.io_Cinder: *health
   resource.customizations.health.cinder.openstack.c5c3.io_CinderBackend: *health
   resource.customizations.health.cinder.openstack.c5c3.io_CinderBackupBackend: *health

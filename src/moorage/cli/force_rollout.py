@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 _KINDS = (
     "KeystoneIdentityBackend",
     "Keystone",
+    "KeystoneProject",
     "Cinder",
     "CinderBackend",
     "CinderBackupBackend",

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 @optional_paths_argument
 @filename_option
 @os_cloud_option
-@click.option("--delete", is_flag=True, help="Plan the deletion of the manifests' backends.")
+@click.option("--delete", is_flag=True, help="Plan the deletion of the manifests' backends and projects.")
 @current_option
 @click.option(
     "--kubeconfig",
@@ -62,8 +62,8 @@ def command(
 ) -> None:
     """Show what manifests would change in an existing Keystone.
 
-    Use `plan` for the backends of an ExternalKeystone, to compare manifests with what that Keystone has. Use `diff` to
-    compare them with the objects that Moorage has stored on a cluster or one machine.
+    Use `plan` for the backends and projects of an ExternalKeystone, to compare manifests with what that cloud has. Use
+    `diff` to compare them with the objects that Moorage has stored on a cluster or one machine.
 
     Marks the changes that may widen access, cut access or change user IDs. It needs a system reader or an
     administrator, writes nothing, and uses a cluster only with --kubeconfig or --context.

@@ -45,12 +45,11 @@ class CloudSession:
 
     def _send(self, method: str, path: str, patience: float = 0, **options: Any) -> Response:
         self.requests += 1
+        url, name = (path, "it") if is_absolute(path) else (self.url + path, self.service_name)
         try:  # A redirect would carry the token to another server.
-            return send(
-                self._session, self.url + path, method, patience=patience, redirect=False, raise_exc=False, **options
-            )
+            return send(self._session, url, method, patience=patience, redirect=False, raise_exc=False, **options)
         except exceptions.ConnectTimeout:
-            raise self._unreachable(f"{method} {path}", f"{self.service_name} did not respond in time") from None
+            raise self._unreachable(f"{method} {path}", f"{name} did not respond in time") from None
         except exceptions.ConnectionError as error:
             why = cause_of(error) if certificate_fix(error) else "the connection failed or broke"
             raise self._unreachable(f"{method} {path}", why) from None
@@ -89,6 +88,11 @@ class CloudSession:
             f"cannot log in: {why}",
             "Check that Keystone is running, and that the address in clouds.yaml or OS_AUTH_URL ends in /v3",
         )
+
+
+def is_absolute(path: str) -> bool:
+    """Whether a request names an address from the catalog, instead of a path of the client's own service."""
+    return not path.startswith("/") and "://" in path
 
 
 def _identity_url(region: CloudRegion) -> str:

@@ -177,7 +177,7 @@ class Controller:
         self, watch: Watch, ctx: ReconcileContext, old: JsonObject | None, new: JsonObject | None
     ) -> Collection[Key]:
         """Map both versions of an object to keys, so that a changed reference enqueues its old and new target."""
-        found: dict[Key, None] = {}
+        found = dict.fromkeys(watch.keys_of_change(old, new, ctx.cache))
         for obj in (old, new):
             if obj is not None:
                 found.update(dict.fromkeys(watch.keys(obj, ctx.cache)))

@@ -111,6 +111,8 @@ class Index:
 class Watch:
     """A type to cache, and the keys that its changes enqueue. Changes within `delay` seconds cause one reconcile.
 
+    `keys_of_change` adds keys that depend on the difference between two versions of an object.
+
     For a built-in type, `keys` and indexes may use only what a `Stub` has. So may `relevant` for Secrets and
     ConfigMaps.
     """
@@ -119,6 +121,7 @@ class Watch:
     keys: Keys
     relevant: Relevant = any_change
     delay: float | Callable[[Key, Caches], float] = 0.0
+    keys_of_change: Callable[[JsonObject | None, JsonObject | None, Caches], Iterable[Key]] = lambda *_: ()
 
     def delay_for(self, key: Key, caches: Caches) -> float:
         return self.delay(key, caches) if callable(self.delay) else self.delay

@@ -203,6 +203,16 @@ def _external_keystones():
     }
 
 
+def _keystone_projects():
+    yield {
+        "keystoneRef": NAME,
+        "domainName": "university",
+        "groups": [{"backendRef": NAME, "name": "optics", "roles": ["member", "reader"]}],
+        "quotas": {"volume": {"gigabytes": 500}, "compute": {"cores": 64}, "network": {"floatingip": 2}},
+        "volumeTypes": ["nvme", "archive"],
+    }
+
+
 def _cinder_backends():
     yield {"cinderRef": NAME, "type": "RBD", "rbd": RBD, "imageVolumeCache": {"maxCount": 5}}
     yield {"cinderRef": NAME, "type": "NFS", "nfs": NFS, "extraOptions": {"nfs_mount_attempts": "5"}}
@@ -354,6 +364,7 @@ _SPECS = {
     "Keystone": _keystones,
     "KeystoneIdentityBackend": _identity_backends,
     "ExternalKeystone": _external_keystones,
+    "KeystoneProject": _keystone_projects,
     "Cinder": _cinders,
     "CinderBackend": _cinder_backends,
     "CinderBackupBackend": _backup_backends,

@@ -38,6 +38,7 @@ BREAKING_EDITS = {
     "Keystone": {"bootstrap": {"adminPasswordSecretRef": _MISSING}},
     "KeystoneIdentityBackend": {"ldap": {"bindCredentialsSecretRef": _MISSING}},
     "ExternalKeystone": {"adminCredential": {"passwordSecretRef": {"name": "cinder-db"}}},  # a wrong password
+    "KeystoneProject": {"mode": "Adopt", "name": "missing"},
     "Cinder": {"database": {"secretRef": _MISSING}},
     "CinderBackend": {"rbd": {"keySecretRef": _MISSING}},
     "CinderBackupBackend": {"rbd": {"keySecretRef": _MISSING}},
@@ -86,6 +87,7 @@ class Servers:
 
         credential = {"passwordSecretRef": {"name": "keystone-admin"}}
         yield _resource("ExternalKeystone", "cloud", authURL=self.openstack.url, adminCredential=credential)
+        yield _resource("KeystoneProject", "optics", keystoneRef={"name": "keystone"}, domainName="Default")
 
     def _cinder(self):
         yield from example("cinder/10-secrets.yaml")

@@ -44,6 +44,8 @@ class Federated:
     groups: dict[str, Item] = field(default_factory=dict)
     roles: dict[str, Item] = field(default_factory=dict)
     projects: dict[str, Item] = field(default_factory=dict)
+    implications: dict[str, list[str]] = field(default_factory=dict)
+    """The IDs of the roles that each role implies."""
     grants: set[tuple[str, str, str, str]] = field(default_factory=set)
     """Scope kind, scope ID, group ID and role ID. The kind may also be `system`, or end in ` inherited`."""
 
@@ -65,6 +67,7 @@ class Federated:
             web.get("/v3/roles", self._list_roles), web.post("/v3/roles", self._post_role),
             web.delete("/v3/roles/{id}", self._delete_role),
             web.get("/v3/projects", self._list_projects), web.post("/v3/projects", self._post_project),
+            web.patch("/v3/projects/{id}", self._patch_project), web.delete("/v3/projects/{id}", self._delete_project),
             web.get("/v3/role_assignments", self._list_grants), web.get("/v3/role_inferences", self._list_inferences),
             web.put(grant, self._put_grant), web.delete(grant, self._delete_grant),
             *(web.put(path, self._put_grant) for path in others),
@@ -303,7 +306,11 @@ class Federated:
         return web.json_response({"roles": found, "links": {"next": None}})
 
     async def _list_inferences(self, _: web.Request) -> web.Response:
-        return web.json_response({"role_inferences": [{"prior_role": {"id": "unused"}, "implies": []}]})
+        implications = {"unused": [], **self.implications}
+        rules = [
+            {"prior_role": {"id": id}, "implies": [{"id": other} for other in ids]} for id, ids in implications.items()
+        ]
+        return web.json_response({"role_inferences": rules})
 
     async def _post_role(self, request: web.Request) -> web.Response:
         return self._post(self.roles, "role", {"domain_id": None, **(await request.json())["role"]})
@@ -313,11 +320,30 @@ class Federated:
 
     async def _list_projects(self, request: web.Request) -> web.Response:
         return web.json_response(
-            {"projects": _filtered(self.projects, request, "domain_id", "name"), "links": {"next": None}}
+            {"projects": _filtered(self.projects, request, "domain_id", "name", "parent_id"), "links": {"next": None}}
         )
 
     async def _post_project(self, request: web.Request) -> web.Response:
         return self._post(self.projects, "project", (await request.json())["project"])
+
+    async def _patch_project(self, request: web.Request) -> web.Response:
+        id, changes = request.match_info["id"], (await request.json())["project"]
+        if id not in self.projects:
+            return absent("project", id)
+
+        project = self.projects[id]
+        others = [item for item in self.projects.values() if item is not project]
+        if any((item["name"], item["domain_id"]) == (changes.get("name"), project["domain_id"]) for item in others):
+            return error(409, "Conflict occurred attempting to store project.")
+        has_enabled_child = any(item.get("parent_id") == id and item.get("enabled", True) for item in others)
+        if changes.get("enabled") is False and has_enabled_child:
+            return error(403, f"Cannot disable project {id} since its subtree contains enabled projects.")
+
+        project |= changes
+        return web.json_response({"project": project})
+
+    async def _delete_project(self, request: web.Request) -> web.Response:
+        return self._deleted(self.projects, "project", request.match_info["id"])
 
     def _post(self, table: dict[str, Item], kind: str, desired: Item) -> web.Response:
         if any((item["name"], item["domain_id"]) == (desired["name"], desired["domain_id"]) for item in table.values()):

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 
 from aiohttp import web
 from tests.fakes.keystone.federation import absent, error
+from tests.fakes.keystone.services import Services
 from tests.fakes.keystone.strict import StubKeystone
 
 from moorage.openstack.identity.directory import Directory
@@ -53,6 +54,9 @@ class StubCloud(StubKeystone):
     via_redirect_uri: bool = False
     has_lua: bool = True
     methods: tuple = ("password", "token", "openid")
+    openstack: Services = field(default_factory=Services)
+    services: dict = field(default_factory=dict)
+    """The records of state files."""
 
     def routes(self):
         config = "/v3/domains/{id}/config"
@@ -64,6 +68,8 @@ class StubCloud(StubKeystone):
             web.put(grant, self._put_directory_grant),
             web.delete(grant, self._delete_directory_grant),
             *(route for route in super().routes() if (route.method, route.path) not in replaced),
+            *self.openstack.routes(),
+            web.get("/v3/services", self._list_services),
             web.get("/v3/groups", self._list_groups),
             web.get(config, self._get_config),
             web.put(config, self._put_config),
@@ -89,6 +95,12 @@ class StubCloud(StubKeystone):
         if "password" not in (await request.json())["auth"]["identity"]:
             return web.json_response({"error": {"code": 401, "identity": {"methods": self.methods}}}, status=401)
         return await super()._login(request)
+
+    async def _list_services(self, request):
+        listed = (*self.services.values(), *self.openstack.catalog())
+        return web.json_response(
+            {"services": [item for item in listed if request.query.get("type") in (None, item.get("type"))]}
+        )
 
     async def _lua_check(self, _request):
         return error(404, "not found") if self.has_lua else web.Response(status=403, text="moorage-needs-mod-lua")

@@ -1,7 +1,7 @@
 """A stub cloud with services, and the reads by ID that only `apply --state` makes."""
 
 import uuid
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from aiohttp import web
 from tests.keystone.external.stub_cloud import StubCloud
@@ -9,20 +9,14 @@ from tests.keystone.external.stub_cloud import StubCloud
 
 @dataclass
 class CloudWithServices(StubCloud):
-    services: dict = field(default_factory=dict)
-
     def routes(self):
         return [
             *super().routes(),
-            web.get("/v3/services", self._list_services),
             web.post("/v3/services", self._store_service),
             web.patch("/v3/services/{id}", self._store_service),
             web.delete("/v3/services/{id}", self._delete_service),
             web.get("/v3/{kind:group|role|project}s/{id}", self._get_by_id),
         ]
-
-    async def _list_services(self, _request):
-        return web.json_response({"services": list(self.services.values())})
 
     async def _store_service(self, request):
         id = request.match_info.get("id") or uuid.uuid4().hex

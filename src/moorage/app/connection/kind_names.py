@@ -9,6 +9,7 @@ KIND_NAMES: Final[dict[ResourceType, list[str]]] = {
     ResourceType("keystone.openstack.c5c3.io", "v1alpha1", "Keystone", "keystones"): [],
     ResourceType("keystone.openstack.c5c3.io", "v1alpha1", "KeystoneIdentityBackend", "keystoneidentitybackends"): ["idbackend"],
     ResourceType("keystone.openstack.c5c3.io", "v1alpha1", "ExternalKeystone", "externalkeystones"): [],
+    ResourceType("keystone.openstack.c5c3.io", "v1alpha1", "KeystoneProject", "keystoneprojects"): ["osproject"],
     ResourceType("cinder.openstack.c5c3.io", "v1alpha1", "Cinder", "cinders"): [],
     ResourceType("cinder.openstack.c5c3.io", "v1alpha1", "CinderBackend", "cinderbackends"): ["volbackend"],
     ResourceType("cinder.openstack.c5c3.io", "v1alpha1", "CinderBackupBackend", "cinderbackupbackends"): ["backupbackend"],

@@ -263,7 +263,7 @@ def _kind_warnings(given: Sequence[Manifest]) -> Iterator[Finding]:
     from moorage.keystone.backend.settings.reference import MISSING_KIND, is_external, keystone_key
 
     for item in given:
-        if item.kind != "KeystoneIdentityBackend" or is_external(item.object):
+        if item.kind not in ("KeystoneIdentityBackend", "KeystoneProject") or is_external(item.object):
             continue
         if item.key._replace(name=keystone_key(item.object).name) in only_external:
             path = "spec.keystoneRef.kind"

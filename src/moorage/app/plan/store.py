@@ -31,11 +31,14 @@ class Store:
             self.cache.note(types[obj["kind"]], obj)
             self.version = max(self.version, version_of(obj))
 
-    def only_changed(self, resource: ResourceType, since: int) -> set[Key] | None:
-        """Return the keys that were written after a version, or None if anything else has happened too."""
-        changes = self._changes[len(self._changes) - (self.version - since) :]
-        is_only_updates = all(kind == resource and self.cache.get(kind, key) for kind, key in changes)
-        return {key for _, key in changes} if is_only_updates else None
+    def updated_since(self, version: int, *types: ResourceType) -> dict[ResourceType, set[Key]] | None:
+        """Return the keys of these types that were written after a version, or None if anything else has happened."""
+        updated: dict[ResourceType, set[Key]] = {resource: set() for resource in types}
+        for resource, key in self._changes[len(self._changes) - (self.version - version) :]:
+            if resource not in updated or self.cache.get(resource, key) is None:
+                return None
+            updated[resource].add(key)
+        return updated
 
     def fenced(self, _guard: Callable[[], None]) -> Self:
         return self

@@ -66,12 +66,16 @@ def named_objects(body: JsonObject) -> Iterator[tuple[str, JsonObject]]:
 
 
 class Transport(ABC):
-    """Replaces the controllers' HTTP client, and handles one request at a time. `writes` counts the successful ones."""
+    """Replaces the controllers' HTTP client, and handles one request at a time. `writes` counts the successful ones.
+
+    `get` and `write` receive a path for Keystone, and a whole URL for another service of the catalog.
+    """
 
     def __init__(self, token: JsonObject) -> None:
         self.writes = 0
         self._token = token | {"expires_at": "9999-01-01T00:00:00Z"}
         self._lock = asyncio.Lock()
+        self._keystone_url = ""
 
     @abstractmethod
     def get(self, path: str, query: Query) -> JsonObject: ...
@@ -97,8 +101,12 @@ class Transport(ABC):
 
         if "X-Auth-Token" not in dict(call.headers):
             if body and "password" in body["auth"]["identity"]:  # the controllers' password is only a placeholder
+                self._keystone_url = base
                 return Response(201, {"x-subject-token": "placeholder"}, wire.dumps({"token": self._token}))
             return self.send_anonymously(base, call, timeout)
+
+        if base != self._keystone_url:
+            path = base + path
 
         if call.method == "GET":
             response = self.get(path, dict(parse_qsl(query, keep_blank_values=True)))

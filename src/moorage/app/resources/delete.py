@@ -36,6 +36,7 @@ _Pending = dict[Doomed, tuple[str, list[str]]]
 """The UID and the effects of each object whose deletion was requested."""
 
 _OURS: Final = (
+    ("KeystoneProject",),
     ("KeystoneIdentityBackend", "CinderBackend", "CinderBackupBackend", "DelegatableService"),
     ("PocketIDOIDCClient",),
     ("PocketIDUserGroup", "PocketIDAPI"),
@@ -212,6 +213,11 @@ class Deletion:
 def _refuse_if_not_empty(obj: JsonObject) -> None:
     """Stop waiting for a deletion that only the user can let finish."""
     held = held_change_of(obj)
+    if held is not None and obj["kind"] == "KeystoneProject" and not is_forced(annotations_of(obj), held.revision):
+        command = f"moorage force-rollout {obj['kind']} {key_of(obj).name} -n {key_of(obj).namespace}"
+        fix = f"To finish anyway, run `{command}`" if held.revision else "Its deletion continues"
+        raise RefusedError(f"{label_of(obj['kind'], key_of(obj).name)} is not deleted yet", held.message, fix)
+
     if held is None or held.cause != empty_check.NOT_EMPTY or obj["kind"] != "CinderBackend":
         return
     if is_forced(annotations_of(obj), held.each[0].revision):

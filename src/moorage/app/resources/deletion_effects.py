@@ -85,8 +85,18 @@ def _of_spec(obj: JsonObject) -> Iterator[str]:
         yield f"{verb} its encryption key, and any volume that Moorage created"
     elif kind == "KeystoneIdentityBackend":
         yield from deletion_effects(obj)
+    elif kind == "KeystoneProject":
+        yield _of_project(obj)
     elif kind == "CinderBackend" and value_at(obj, *_VOLUME_COUNT) != 0:
         yield "keeps its volumes, and waits until none is left, unless it is forced or its Cinder is deleted too"
+
+
+def _of_project(project: JsonObject) -> str:
+    if text_at(project, "spec", "mode") == "Adopt" or value_at(project, "status", "adopted"):
+        return "revokes its declared roles, and keeps the project enabled"
+    if text_at(project, "spec", "deletionPolicy") == "Delete":
+        return "revokes its declared roles, disables the project, and deletes it once it is empty"
+    return "revokes its declared roles, disables the project, and keeps it with its data"
 
 
 def volume_count(backend: JsonObject) -> str:

@@ -139,7 +139,7 @@ def _summary(obj: JsonObject) -> str:
         case "Job":
             done = status.get("succeeded", 0)
             return "complete" if done else f"{status.get('active', 0)} active, {status.get('failed', 0)} failed"
-        case "CinderBackend" | "CinderBackupBackend" | "KeystoneIdentityBackend":
+        case "CinderBackend" | "CinderBackupBackend" | "KeystoneIdentityBackend" | "KeystoneProject":
             reason, message = explanation(state_of(obj))
             return ": ".join(filter(None, ("ready" if reason == "AllReady" else reason, message)))
         case kind if kind.startswith("PocketID"):

@@ -13,7 +13,7 @@ from moorage.core.errors import InputError
 from moorage.core.meta import text_at
 
 from .blocks import JOINED_VALUES
-from .parents import Destination, Parent, find_parent
+from .parents import Destination, Parent, find_parent, project_fields
 from .public_access import NO_ACCESS, PublicAccess
 from .scalars import scalar
 
@@ -36,6 +36,7 @@ STARTERS: Final = {
     "sample-directory": Starter("planetexpress", parent_kinds=("Keystone",)),
     "oidc": Starter("sso", parent_kinds=_KEYSTONES),
     "saml": Starter("saml", parent_kinds=_KEYSTONES),
+    "project": Starter("my-team", parent_kinds=_KEYSTONES),
     "cinder": Starter("cinder"),
     "nfs": Starter("nfs", parent_kinds=("Cinder",)),
     "rbd": Starter("rbd", parent_kinds=("Cinder",)),
@@ -56,7 +57,7 @@ _SAML_KEY_PAIR: Final = """
       # Create this Secret, with Keystone's own key pair in tls.crt and tls.key.
       certificateSecretRef:
         name: {name}-sp"""
-_DEFAULT_TYPES: Final = {"keystoneidentitybackend": "ldap", "cinderbackend": "nfs"}
+_DEFAULT_TYPES: Final = {"keystoneidentitybackend": "ldap", "keystoneproject": "project", "cinderbackend": "nfs"}
 
 
 def starter_file(
@@ -76,6 +77,7 @@ def starter_file(
 
     text = Template(files(__name__).joinpath(f"{destination.starter}.yaml.in").read_text()).substitute(
         _parent_fields(destination.parent, destination.name) if destination.parent.kind else {},
+        **(project_fields(folder, destination) if destination.starter == "project" else {}),
         name=scalar(destination.name),
         prefix=destination.name,
         namespace=scalar(destination.namespace),

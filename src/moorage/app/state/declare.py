@@ -6,7 +6,10 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 
 from moorage.apiserver.patch import merge_patch
+from moorage.app.plan.report import label
 from moorage.app.plan.resources import (
+    MANAGED_KINDS,
+    Name,
     Objects,
     Resources,
     admit,
@@ -20,8 +23,10 @@ from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key, annotations_of, is_terminating, key_of
 from moorage.keystone.backend.render import secret_names
+from moorage.keystone.backend.settings.project_roles import backends_of
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
+from moorage.keystone.types.project import KIND as PROJECT
 from moorage.runtime.manifests.files import Manifest, Note
 
 from .file import State
@@ -33,8 +38,8 @@ class Request:
     """The change that a command asks for.
 
     Args:
-        delete: delete the manifests' backends instead of applying them.
-        prune: delete the state's backends that the manifests lack.
+        delete: delete the manifests' backends and projects instead of applying them.
+        prune: delete the state's backends and projects that the manifests lack.
         skipped: the input that is missing from `manifests`.
     """
 
@@ -50,43 +55,54 @@ class Declaration:
     """The objects to reconcile.
 
     Args:
-        kept: the backends that should exist afterwards.
+        kept: the backends and projects that should exist afterwards.
         undeclared: those that only the state has, although the manifests were applied.
     """
 
     resources: Resources
     requests: dict[str, dict[str, str]]
-    kept: Collection[Key]
-    undeclared: Collection[Key]
+    kept: Collection[Name]
+    undeclared: Collection[Name]
 
 
 def declare(request: Request, state: State, url: str, digest_key: str) -> Declaration:
-    stored = [state.keystone, *state.backends] if state.keystone and (state.backends or request.delete) else []
+    stored = [state.keystone, *state.resources] if state.keystone and (state.resources or request.delete) else []
     objects: Objects = {(obj["kind"], key_of(obj)): obj for obj in stored}
+
     ignored = ignored_manifests(request.manifests)
+
     # Admission would keep the stored annotations, such as a forced rollout that a manifest no longer has.
     unannotated = [merge_patch(obj, {"metadata": {"annotations": None}}) for obj in stored]
     admitted = admit(usable_manifests(request.manifests, request.namespace), unannotated)
     requests = {name: dict(annotations) for name, annotations in state.requests.items()}
 
     for (kind, key), obj in admitted.items():
-        if kind == BACKEND.kind:
-            if backend := _backend(obj, objects.get((kind, key)), requests.get(str(key), {}), delete=request.delete):
-                objects[kind, key] = backend
+        if kind in MANAGED_KINDS:
+            old = objects.get((kind, key))
+            if resource := _resource(obj, old, requests.get(label(kind, key), {}), delete=request.delete):
+                objects[kind, key] = resource
         elif not (request.delete and (kind, key) in objects):
             objects[kind, key] = created(obj | {"status": {}} if kind == EXTERNAL.kind else obj)
 
-    named = {key for kind, key in admitted if kind == BACKEND.kind and (kind, key) in objects}
-    others = {key_of(obj) for obj in state.backends if not is_terminating(obj)} - named
+    named = {name for name in admitted if name[0] in MANAGED_KINDS and name in objects}
+    others = {(obj["kind"], key_of(obj)) for obj in state.resources if not is_terminating(obj)} - named
     if request.prune and others:
-        check_prunable(others, request.manifests, request.skipped)
-        for key in others:
-            objects[BACKEND.kind, key] = terminating(objects[BACKEND.kind, key])
+        check_prunable([key for _, key in others], request.manifests, request.skipped)
+        for name in others:
+            objects[name] = terminating(objects[name])
 
-    deleted = {key for (_, key), obj in objects.items() if is_terminating(obj)}
-    if request.delete and others and not deleted and all(kind != BACKEND.kind for kind, _ in admitted):
-        fix = f"Add the manifests of those to delete. The state has {', '.join(map(str, sorted(others)))}"
+    deleted = {name for name, obj in objects.items() if is_terminating(obj)}
+    for name in deleted - named:  # a deletion that waits can be forced, although it has no manifest
+        if annotations := requests.get(label(*name)):
+            objects[name] = merge_patch(objects[name], {"metadata": {"annotations": annotations}})
+
+    if request.delete and others and not deleted and all(kind not in MANAGED_KINDS for kind, _ in admitted):
+        fix = (
+            f"Add the manifests of those to delete. The state has {', '.join(label(*name) for name in sorted(others))}"
+        )
         raise InputError("manifests", "have no backend, so nothing would be deleted", fix)
+    if request.delete:
+        _refuse_remaining_backends([objects[name] for name in deleted if name[0] == PROJECT.kind], others - deleted)
 
     resources = assemble(objects, named | deleted, url, has_status=True)
     resources = replace(
@@ -98,11 +114,20 @@ def declare(request: Request, state: State, url: str, digest_key: str) -> Declar
 
     if request.delete:
         return Declaration(resources, requests, (), ())
-    return Declaration(resources, requests, named & resources.declared, sorted(others - deleted))
+    return Declaration(resources, requests, named, sorted(others - deleted))
 
 
-def _backend(new: JsonObject, old: JsonObject | None, requests: dict[str, str], *, delete: bool) -> JsonObject | None:
-    """Return the backend as it would be stored after the apply or delete, or None if there is nothing to delete.
+def _refuse_remaining_backends(projects: Sequence[JsonObject], remaining: Collection[Name]) -> None:
+    """A project's roles are revoked by its backends, which need their manifests and Secrets for that."""
+    for project in projects:
+        for backend in backends_of(project):
+            if (BACKEND.kind, key_of(project)._replace(name=backend)) in remaining:
+                fix = "Remove the project's file, and apply the whole folder with --prune"
+                raise InputError(label(PROJECT.kind, key_of(project)), f"has roles from backend {backend}", fix)
+
+
+def _resource(new: JsonObject, old: JsonObject | None, requests: dict[str, str], *, delete: bool) -> JsonObject | None:
+    """Return the resource as it would be stored after the apply or delete, or None if there is nothing to delete.
 
     This drops a forced rollout from `requests` if the spec has changed, since that was not the reviewed edit.
     """
@@ -113,8 +138,7 @@ def _backend(new: JsonObject, old: JsonObject | None, requests: dict[str, str], 
 
     spec = new["spec"]
     if delete or is_terminating(old):  # of the manifest's edits, only those of the deletion's policy still apply
-        policy = {"onDelete": spec.get("onDelete"), "domain": {"deletionPolicy": spec["domain"].get("deletionPolicy")}}
-        spec = merge_patch(old["spec"], policy)
+        spec = merge_patch(old["spec"], _deletion_policy(new))
 
     generation = old["metadata"]["generation"]
     if spec != old["spec"]:
@@ -126,13 +150,20 @@ def _backend(new: JsonObject, old: JsonObject | None, requests: dict[str, str], 
     return terminating(updated) if delete and not is_terminating(old) else updated
 
 
+def _deletion_policy(obj: JsonObject) -> JsonObject:
+    spec = obj["spec"]
+    if obj["kind"] == PROJECT.kind:
+        return {"deletionPolicy": spec.get("deletionPolicy")}
+    return {"onDelete": spec.get("onDelete"), "domain": {"deletionPolicy": spec["domain"].get("deletionPolicy")}}
+
+
 def _with_identity(keystone: JsonObject, state: State) -> JsonObject:
     """Return the ExternalKeystone with the state's ID as its UID. Refuse a state that belongs to another one.
 
     The UID owns the published files, and so must be the same in each run.
     """
     key = key_of(keystone)
-    if state.keystone and state.backends and key != key_of(state.keystone):
+    if state.keystone and state.resources and key != key_of(state.keystone):
         why = f"the state belongs to ExternalKeystone {key_of(state.keystone)}"
         raise InputError(f"ExternalKeystone {key}", why, "Give each ExternalKeystone a state file of its own")
 

@@ -1,4 +1,4 @@
-"""The state file: an ExternalKeystone and its backends with their status, and no Secret.
+"""The state file: an ExternalKeystone, its backends and its projects with their status, and no Secret.
 
 It is one JSON document. A run appends its steps as further lines, and merges them into the document when it ends.
 """
@@ -20,6 +20,7 @@ from moorage.core.errors import ExternalError, InputError, StorageError
 from moorage.files import LARGE_FILE, append_durably, read_limited, write_atomic
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
+from moorage.keystone.types.project import KIND as PROJECT
 
 FORMAT: Final = 1
 _RESTORE: Final = "It was left as it is. Restore the latest copy, or move it away to start a new state"
@@ -47,12 +48,13 @@ class Past(BaseModel):
 
 
 class Step(BaseModel):
-    """New versions of some backends, and what those no longer record."""
+    """New versions of some backends and projects, and what those backends no longer record."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     backends: list[dict[str, Any]]
     removed: Past
+    projects: list[dict[str, Any]] = []
 
 
 class State(BaseModel):
@@ -61,9 +63,10 @@ class State(BaseModel):
     Attributes:
         revision: is new for each run that changes something. The cloud's record has it too.
         recorded: the revision that the record had when this was saved, or "" if there was no record.
-        requests: annotations that commands have set, by backend.
+        requests: annotations that commands have set, by the `label` of a backend or project.
         released: the backends whose files have outlived them.
         history: oldest first. The file has it inside `keystone`, because release 0.5 refuses other top-level keys.
+        projects: is left out of the file while it is empty, for the same reason.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -76,12 +79,18 @@ class State(BaseModel):
     requests: dict[str, dict[str, str]] = {}
     released: list[str] = []
     history: list[Past] = []
+    projects: list[dict[str, Any]] = []
+
+    @property
+    def resources(self) -> list[dict[str, Any]]:
+        return [*self.backends, *self.projects]
 
     def after(self, step: Step) -> State:
-        changed = {obj["metadata"]["uid"]: obj for obj in step.backends}
+        changed = {obj["metadata"]["uid"]: obj for obj in (*step.backends, *step.projects)}
+        projects = [changed.get(obj["metadata"]["uid"], obj) for obj in self.projects]
         backends = [changed.get(obj["metadata"]["uid"], obj) for obj in self.backends]
         history = [*self.history[:-1], *(past.joined(step.removed) for past in self.history[-1:])]
-        return self.model_copy(update={"backends": backends, "history": history})
+        return self.model_copy(update={"backends": backends, "projects": projects, "history": history})
 
 
 def read_state(path: Path) -> State | None:
@@ -131,7 +140,9 @@ def _parse(path: Path, document: object, entries: list[Any]) -> State:
     state = reduce(State.after, map(Step.model_validate, entries), State.model_validate(document))
     for backend in state.backends:
         BACKEND.parse(backend)
-    if state.backends:
+    for project in state.projects:
+        PROJECT.parse(project)
+    if state.resources:
         EXTERNAL.parse(state.keystone or {})
     return state
 
@@ -143,7 +154,7 @@ def _check(path: Path, checksum: object, content: object) -> None:
 
 def write_state(path: Path, state: State) -> str:
     """Replace the file, and return its checksum."""
-    content = state.model_dump(exclude={"history"})
+    content = state.model_dump(exclude={"history"} if state.projects else {"history", "projects"})
     if state.history:
         content["keystone"]["history"] = [past.model_dump(exclude_defaults=True) for past in state.history]
 

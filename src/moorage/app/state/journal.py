@@ -2,7 +2,7 @@
 
 The controllers record an intent in the status before they act on it, so the state is saved before each write to the
 cloud. A new revision goes into the file before the record, and the file names both until the record has it.
-After that, a save appends only the backends that changed, so its cost does not depend on the others.
+After that, a save appends only the resources that changed, so its cost does not depend on the others.
 """
 
 from collections.abc import Iterable
@@ -10,11 +10,13 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from moorage.apiserver.patch import merge_patch
+from moorage.app.plan.report import label
 from moorage.app.plan.store import Store
 from moorage.core.errors import ExternalError
-from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 from moorage.keystone.audit.api import Api
 from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.keystone.types.project import KIND as PROJECT
 from moorage.openstack.identity.errors import IdentityError
 
 from .declare import Declaration
@@ -55,14 +57,14 @@ class Journal:
         self._save(changes_cloud=False)
 
     def _append_step(self) -> bool:
-        """Save the changed backends alone. Return False if the whole state must be saved instead."""
+        """Save the changed backends and projects alone. Return False if the whole state must be saved instead."""
         if self._saved_version is None or not self._checksum:
             return False
-        keys = self.store.only_changed(BACKEND.resource, self._saved_version)
+        keys = self.store.updated_since(self._saved_version, BACKEND.resource, PROJECT.resource)
         if keys is None:
             return False
 
-        backends = self._backends(keys)
+        backends = self._lasting(BACKEND.resource, keys[BACKEND.resource])
         records = read_records(self.api)
         check_unchanged(self.path, self.record, records)
         if reclaimed_records(self.path, self.state, backends, records):
@@ -70,7 +72,8 @@ class Journal:
 
         uids = {obj["metadata"]["uid"] for obj in backends}
         previous = [obj for obj in self.state.backends if obj["metadata"]["uid"] in uids]
-        step = Step(backends=backends, removed=removals(previous, backends))
+        projects = self._lasting(PROJECT.resource, keys[PROJECT.resource])
+        step = Step(backends=backends, projects=projects, removed=removals(previous, backends))
 
         # A failed append may leave half a line, after which only a whole save is safe.
         checksum, self._checksum, self._has_steps = self._checksum, "", True
@@ -78,17 +81,18 @@ class Journal:
         self.state = self.state.after(step)
         return True
 
-    def _backends(self, keys: Iterable[Key]) -> list[JsonObject]:
-        found = (self.store.cache.get(BACKEND.resource, key) for key in sorted(keys))
+    def _lasting(self, resource: ResourceType, keys: Iterable[Key]) -> list[JsonObject]:
+        found = (self.store.cache.get(resource, key) for key in sorted(keys))
         return [_lasting_part(obj) for obj in found if obj]
 
     def _save(self, *, changes_cloud: bool) -> None:
         current = self._current()
-        if not current.backends and not self.state.backends and not self.record.service:
+        if not current.resources and not self.state.resources and not self.record.service:
             return
 
         is_recorded = self.state.revision == self.state.recorded == self.record.revision
-        is_unfinished = not is_recorded or self.record.domains != domains_of(current.backends)
+        contents = {"domains": domains_of(current.backends), "has_projects": bool(current.projects)}
+        is_unfinished = not is_recorded or self.record != self.record.model_copy(update=contents)
         if not (changes_cloud or is_unfinished or _settings(current) != _settings(self.state)):
             self._write(current)  # at most a probe's result or a backoff has changed
             return
@@ -103,7 +107,7 @@ class Journal:
 
         for other in reclaimed:
             store_record(self.api, other)
-        record = self.record.model_copy(update={"revision": revision, "domains": domains_of(current.backends)})
+        record = self.record.model_copy(update={"revision": revision, **contents})
         if record != self.record:
             self.record = store_record(self.api, record)
         self._write(self.state.model_copy(update={"recorded": revision}))
@@ -111,13 +115,20 @@ class Journal:
     def _current(self) -> State:
         keystone = self.declaration.resources.keystone
         backends = sorted(map(_lasting_part, self.store.cache.list(BACKEND.resource)), key=key_of)
-        names = {str(key_of(obj)) for obj in backends}
+        projects = sorted(map(_lasting_part, self.store.cache.list(PROJECT.resource)), key=key_of)
+        names = {label(obj["kind"], key_of(obj)) for obj in (*backends, *projects)}
         requests = {name: found for name, found in self.declaration.requests.items() if found and name in names}
 
         released = released_in(self.published()).union(self.state.released)
         released -= {obj["spec"]["domain"]["name"] for obj in backends}
         return self.state.model_copy(
-            update={"keystone": keystone, "backends": backends, "requests": requests, "released": sorted(released)}
+            update={
+                "keystone": keystone,
+                "backends": backends,
+                "projects": projects,
+                "requests": requests,
+                "released": sorted(released),
+            }
         )
 
     def published(self) -> list[JsonObject]:
@@ -144,16 +155,16 @@ class Journal:
         self.state = state
 
 
-def _lasting_part(backend: JsonObject) -> JsonObject:
+def _lasting_part(obj: JsonObject) -> JsonObject:
     """Drop the fields that differ in each run."""
     status: JsonObject = {"metadata": None}
-    if "health" in backend["status"]:
+    if "health" in obj["status"]:
         status["health"] = {"refusals": None}  # running the command again is a request to try again
 
-    return dict(merge_patch(backend, {"metadata": {"resourceVersion": "1"}, "status": status}))
+    return dict(merge_patch(obj, {"metadata": {"resourceVersion": "1"}, "status": status}))
 
 
 def _settings(state: State) -> list[object]:
     """Return the parts that a copy of the state must have, to revoke roles and hold changes back correctly."""
-    recorded = ("accepted", "applied", "adoption")
-    return [state.keystone, *((key_of(obj), obj["spec"], *map(obj["status"].get, recorded)) for obj in state.backends)]
+    recorded = ("accepted", "applied", "adoption", "projectID")
+    return [state.keystone, *((key_of(obj), obj["spec"], *map(obj["status"].get, recorded)) for obj in state.resources)]

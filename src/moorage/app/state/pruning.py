@@ -1,13 +1,14 @@
-"""Refuse to prune a backend whose manifest may be among the input that was not understood."""
+"""Refuse to prune a backend or project whose manifest may be among the input that was not understood."""
 
 from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 
 from moorage.app.connection.kind_names import KIND_NAMES
 from moorage.app.offline.lint import lint_manifests
+from moorage.app.plan.resources import MANAGED_KINDS
 from moorage.core.errors import InputError
+from moorage.core.listing import join_limited
 from moorage.core.meta import Key
-from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.runtime.manifests.files import Manifest, readable_in
 from moorage.runtime.manifests.gitops import has_key
 from moorage.runtime.manifests.notes import Hidden, Note, Unread
@@ -19,7 +20,7 @@ def check_prunable(backends: Collection[Key], manifests: Sequence[Manifest], ski
     if not doubts:
         return
 
-    names = ", ".join(map(str, sorted(backends)))
+    names = join_limited(sorted(backends), 20)
     why = f"would delete {names}, which this input may still declare: {'; '.join(doubts)}"
     raise InputError("--prune", why, "Correct or remove that input, name only the other files, or omit --prune")
 
@@ -30,7 +31,7 @@ def _unclear_documents(manifests: Sequence[Manifest]) -> Iterator[str]:
     A backend with a wrong kind has fields that the kind lacks, or still refers to its Keystone.
     """
     ours = {kind.kind for kind in KIND_NAMES}
-    others = [item for item in manifests if item.kind != BACKEND.kind]
+    others = [item for item in manifests if item.kind not in MANAGED_KINDS]
 
     for item in others:
         is_known = item.kind in (*ours, "CustomResourceDefinition")
@@ -50,5 +51,5 @@ def _skipped_input(skipped: Sequence[Note], backends: Collection[Key]) -> Iterat
             yield f"{note.file} ({note.message})"
         elif isinstance(note, Hidden):  # releases up to 0.5 applied hidden files
             for item in readable_in(Path(note.file)):
-                if item.kind == BACKEND.kind and item.key.name in names:
+                if item.kind in MANAGED_KINDS and item.key.name in names:
                     yield f"{item.file} is hidden"

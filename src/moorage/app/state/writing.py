@@ -3,7 +3,7 @@
 from contextlib import suppress
 from dataclasses import replace
 
-from moorage.app.plan.changes import Change, describe
+from moorage.app.plan.changes import Change
 from moorage.app.plan.overlay import Overlay, Write
 from moorage.app.plan.resources import Resources
 from moorage.app.plan.runner import Runner
@@ -13,6 +13,7 @@ from moorage.core.meta import JsonObject, Key, key_of
 from moorage.http.client import Call
 from moorage.http.endpoint import Response
 from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.keystone.types.project import KIND as PROJECT
 from moorage.runtime.lockouts import Lockouts
 from moorage.runtime.spec import Event
 
@@ -43,7 +44,7 @@ class Writing(Transport):
     async def run(self, allowed: tuple[Network, ...], lockouts: Lockouts) -> list[tuple[Key, Event]]:
         async with Runner(self._journal.store, self, allowed, lockouts) as self._runner:
             with suppress(_UnplannedError):
-                await self._runner.converge(self._resources.declared)
+                await self._runner.converge(self._resources.declared, self._resources.declared_projects)
 
         self._check_files()
         return self._runner.events
@@ -76,7 +77,8 @@ class Writing(Transport):
             return
 
         resources = self._resources
-        if keys := store.only_changed(BACKEND.resource, self._checked_version):
+        if updated := store.updated_since(self._checked_version, BACKEND.resource, PROJECT.resource):
+            keys = updated[BACKEND.resource]
             resources = replace(resources, backends=[obj for obj in resources.backends if key_of(obj) in keys])
 
         self.unplanned += self._approval.unplanned_files(resources, store.cache)
@@ -92,5 +94,4 @@ class Writing(Transport):
         overlay.on_write = writes.append
         overlay.write(method, path, body)
 
-        state = self._runner.current
-        return describe(state.in_effect.key, writes[0], overlay, domain=state.domain_name, held=False)
+        return self._runner.describe(writes[0], overlay, held=False)

@@ -6,7 +6,7 @@ from typing import Final
 from openstack.config.cloud_region import CloudRegion
 
 from moorage.core.meta import JsonObject
-from moorage.openstack.cloud_session import CloudSession, json_of
+from moorage.openstack.cloud_session import CloudSession, is_absolute, json_of
 from moorage.openstack.clouds import ca_file
 from moorage.openstack.identity.errors import InvalidResponse, Unreachable, error_of
 from moorage.openstack.identity.paging import Listing, read_list
@@ -39,8 +39,10 @@ class Api(CloudSession):
         status = response.status_code
         decoded = json_of(response)
         if status >= 400:
-            raise error_of(request, status, decoded, self._secrets_of(response))
-        if status == 204:
+            raise error_of(
+                request, status, decoded, self._secrets_of(response), "it" if is_absolute(path) else "Keystone"
+            )
+        if status in (202, 204):
             return {}
         if status >= 300 or not isinstance(decoded, dict):
             raise InvalidResponse(request, f"the response ({status}) is not from the Identity API", status)

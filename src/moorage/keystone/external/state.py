@@ -19,6 +19,7 @@ class ExternalState:
         generations: the generation of each attached backend, by name.
         excluded: the backends whose current settings are not in the Secrets.
         writes: what is left to do for the Secrets.
+        projects: the names of its KeystoneProjects, while it is being deleted.
         refusal: why a Secret could not be written.
     """
 
@@ -30,3 +31,4 @@ class ExternalState:
     writes: tuple[Ensure | Create, ...] = ()
     refusal: Refusal[str] | None = None
     checks: tuple[Check, ...] = ()
+    projects: tuple[str, ...] = ()

@@ -1,1 +1,1 @@
-"""Models of the Keystone and KeystoneIdentityBackend resources."""
+"""Models of the Keystone, ExternalKeystone, KeystoneIdentityBackend and KeystoneProject resources."""

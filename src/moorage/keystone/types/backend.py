@@ -355,6 +355,17 @@ class Applied(Model):
     groups: tuple[AppliedGroup, ...] = field((), doc="Groups and their role assignments.", list_type="atomic")
 
 
+class ProjectRolesStatus(Model):
+    """The state of the roles that one KeystoneProject declares for this backend's groups."""
+
+    revision: str = field(doc="Identifies the entries that this describes.")
+    reason: str | None = field(None, doc="Why they are not in effect. Absent if they are.")
+    message: str | None = field(None, doc="The cause and the fix, in words.")
+    unresolved: dict[str, str] | None = field(
+        None, doc="The entries that name something missing, each with the assignment that stays in its place, if any."
+    )
+
+
 class MetadataStatus(Model):
     """The provider metadata in use."""
 
@@ -553,6 +564,9 @@ class Status(Model):
         None, alias="samlSPMetadataSecretName", doc="Secret with the service provider's SAML metadata."
     )
     applied: Applied | None = field(None, doc="Names and IDs of this backend's objects in Keystone.")
+    projects: dict[str, ProjectRolesStatus] | None = field(
+        None, doc="The roles that KeystoneProjects declare, by resource name. Each project reports its own."
+    )
     owns_roles: bool | None = field(None, doc="Whether roleOwnership All is enforced.")
     metadata: MetadataStatus | None = field(None, doc="The identity provider's metadata document.")
     service_provider: ServiceProviderStatus | None = field(None, doc="State of the SAML service provider.")

@@ -9,6 +9,7 @@ from uuid import uuid4
 
 from moorage.core.meta import JsonObject
 
+from .administrators import with_implying_roles
 from .all_assignments import ASSIGNMENTS, may_be_too_long, merged, scope_queries
 from .directory import is_mapped_id
 from .errors import IdentityError, IncompleteList, NotFound
@@ -94,6 +95,17 @@ class Access:
             found = [role for name in needed for role in await self._caller.pages("/roles", "roles", {"name": name})]
         return _by_name(item for item in found if not item.get("domain_id"))
 
+    async def roles_implying(self, *groups: Collection[str]) -> list[set[str]]:
+        """For each group of role names, return the IDs of those roles and of the roles that imply one."""
+        roles = await self.roles([name for names in groups for name in names])
+        inferences = await self._caller.pages("/role_inferences", "role_inferences", {})
+
+        found = []
+        for names in groups:
+            wanted = {name.lower() for name in names}
+            found.append(with_implying_roles((id for name, id in roles.items() if name.lower() in wanted), inferences))
+        return found
+
     async def domain_role(self, domain: str, name: str) -> str:
         """Return a domain-specific role's ID, or "" if it does not exist."""
         return _by_name(await self._caller.pages("/roles", "roles", {"domain_id": domain, "name": name})).get(name, "")
@@ -111,6 +123,9 @@ class Access:
     async def grants_of(self, group: str, *, bypass_cache: bool = False) -> frozenset[Grant]:
         found = await self._assignments({"group.id": group} | (_uncached() if bypass_cache else {}))
         return frozenset(grant for grant in map(grant_in, found) if grant)
+
+    async def assignments_of_role(self, role: str) -> list[JsonObject]:
+        return [item for item in await self._assignments({"role.id": role}) if item["role"]["id"] == role]
 
     async def assignments(self) -> list[JsonObject]:
         """Return all assignments of users and groups."""

@@ -13,6 +13,14 @@ MAX_CANDIDATES: Final = 50
 """The search for a successor reads this many accounts at most."""
 SERVICE_PROJECTS: Final = ("service", "services")
 """The names that deployment tools give to the project of the service accounts."""
+RESERVED_PROJECTS: Final = ("admin", *SERVICE_PROJECTS)
+
+CLOUD_WIDE_ROLES: Final = (
+    "admin", "service", "advsvc", "ResellerAdmin", "key-manager:service-admin", "load-balancer_admin",
+    "load-balancer_global_observer", "load-balancer_quota_admin",
+)  # fmt: skip
+"""The default policies of OpenStack's services let these roles reach beyond the project on which they are held."""
+
 _DOMAIN_ADMINISTRATORS: Final = ("heat_domain_admin", "magnum_domain_admin")
 _SCOPES: Final = ("system", "project", "domain")
 """The most powerful comes first."""

@@ -9,6 +9,7 @@ from .access import Access
 from .directory import Directory
 from .errors import Conflict, IdentityError, NotFound, Unauthorized
 from .federation import Federation
+from .projects import Projects
 from .requests import Caller, member, quoted
 from .tokens import Login, Tokens
 
@@ -46,6 +47,10 @@ class Identity(Caller):
     def access(self) -> Access:
         """Groups, roles, projects and role assignments."""
         return Access(self)
+
+    @property
+    def projects(self) -> Projects:
+        return Projects(self)
 
     @property
     def directory(self) -> Directory:

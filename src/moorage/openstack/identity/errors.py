@@ -91,16 +91,19 @@ _BY_STATUS: Final[Mapping[int, type[IdentityError]]] = {
 }
 
 
-def error_of(request: str, status: int, body: Any, secrets: Iterable[str]) -> IdentityError:
+def error_of(request: str, status: int, body: Any, secrets: Iterable[str], server: str = "Keystone") -> IdentityError:
     """Build the error for a status of 400 or above.
 
     Args:
         request: the method and path, without the query.
         body: the decoded JSON, if any. Only Keystone's error message is used.
         secrets: values to mask if the server echoes them.
+        server: its name in the message. Other services name their error object after the kind of error.
     """
     kind = _BY_STATUS.get(status, ServerFailed if status >= 500 else Refused)
     error = body.get("error") if isinstance(body, Mapping) else None
+    if server != "Keystone" and isinstance(body, Mapping):
+        error = next(iter(body.values()), None)
     if status == 401 and isinstance(error, Mapping) and "methods" in (error.get("identity") or ()):
         kind = MethodDisabled
 
@@ -109,7 +112,7 @@ def error_of(request: str, status: int, body: Any, secrets: Iterable[str]) -> Id
         kind = ListTooLong
 
     built = kind(
-        request, f"Keystone answered {status}: {message}" if message else f"Keystone answered {status}", status
+        request, f"{server} answered {status}: {message}" if message else f"{server} answered {status}", status
     )
     built.is_keystones = isinstance(error, Mapping) and error.get("code") == status
     return built

@@ -14,16 +14,15 @@ from moorage.core.health import Health
 from moorage.keystone.backend.delivery.mount import Delivery, Mount
 from moorage.keystone.backend.delivery.proposal import Proposal
 from moorage.keystone.backend.render import VARIANTS, Projection
-from moorage.keystone.backend.settings.assignments import Assignment, assignments_of
+from moorage.keystone.backend.settings.assignments import Assignment, assignments_of, group_names
 from moorage.keystone.backend.settings.markers import Lineage
 from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, KeystoneIdentityBackend
 from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX
-from moorage.keystone.types.service import AdminLogin
 from moorage.runtime.rules import Unknown
 from moorage.runtime.spec import Event
 
 from .plan import Failure
-from .role_state import Roles
+from .role_state import Obstacle, Projects, Roles
 
 if TYPE_CHECKING:
     from moorage.openstack.identity.client import Domain, Identity
@@ -42,21 +41,16 @@ class KeystoneFacts:
         sidecar: whether it declares a sidecar image.
         not_ready_message: the message of its Ready condition, if that is not True.
         skip_message: why it skips the current generation of this backend, if it does.
-        admin_login: the login to share, if it has a lockout policy.
     """
 
     name: str
     terminating: bool
     api_ready: bool
     api_message: str
-    admin_user: str
-    admin_secret: str
     sidecar: bool = True
     not_ready_message: str = ""
-    bootstrapped_at: str = ""
     skip_message: str = ""
     image_tag: str = ""
-    admin_login: AdminLogin | None = None
     is_command: bool = False
     deployed_by: str | None = None
 
@@ -123,6 +117,7 @@ class BackendState(ABC):
     lineage: Lineage | None = None
     expects_late_request: bool = False
     proposal: Proposal | None = None
+    projects: Projects = field(default_factory=Projects, repr=False)
 
     creates_groups: ClassVar[bool]
     teardown_failure: ClassVar[str]
@@ -146,6 +141,15 @@ class BackendState(ABC):
     @abstractmethod
     def names_missing_object(self, assignment: Assignment) -> bool:
         """Whether Keystone has shown that the group, role or project of a declared assignment does not exist."""
+
+    @property
+    @abstractmethod
+    def has_read_roles(self) -> bool:
+        """Whether `roles` shows what Keystone has."""
+
+    def group_obstacle(self, assignment: Assignment) -> Obstacle | None:  # noqa: ARG002
+        """Explain why Keystone has no usable group for a project's entry. A backend that creates groups has one."""
+        return None
 
     def objects_to_change(self) -> Iterator[tuple[str, Domain | IdentityProvider | None]]:
         """Yield the objects that must not have another backend's marker, each after its label."""
@@ -221,7 +225,19 @@ class BackendState(ABC):
 
     @cached_property
     def assignments(self) -> tuple[Assignment, ...]:
-        return assignments_of(self.in_effect.spec)
+        """The backend's own assignments, and then those of its KeystoneProjects."""
+        of_projects = (item for project in self.projects.entries for item in project.assignments)
+        return (*assignments_of(self.in_effect.spec), *of_projects)
+
+    @cached_property
+    def requested_assignments(self) -> tuple[Assignment, ...]:
+        """The assignments to look up and grant."""
+        return (*assignments_of(self.in_effect.spec), *self.projects.requested)
+
+    @cached_property
+    def group_names(self) -> list[str]:
+        """The groups of `requested_assignments`, and those of `spec.groups` that have no role."""
+        return [*dict.fromkeys((*group_names(self.in_effect.spec), *(item.group for item in self.projects.requested)))]
 
     @property
     def file(self) -> str:

@@ -12,6 +12,7 @@ from moorage.core.timestamps import format_timestamp
 from moorage.keystone.backend.delivery.accepted import accepted_backend
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, search_of
 from moorage.keystone.backend.settings.ldap.disabled_accounts import uses_enabled_defaults
+from moorage.keystone.backend.settings.project_roles import groups_in_use
 from moorage.keystone.types.backend import KeystoneIdentityBackend, ReplacedSearch, Spec
 
 _REVERT_WINDOW: Final = timedelta(days=1)
@@ -38,7 +39,8 @@ def options_edit(
     """Compare two `[ldap]` sections of a backend, with what its status knows about the one in effect."""
     accepted = accepted_backend(backend)
     had_default_flag = accepted is not None and uses_enabled_defaults(accepted.spec.extra_options or {})
-    return OptionsEdit(in_effect, declared, backend.spec, is_revert(backend, now), had_default_flag)
+    groups = tuple(groups_in_use(backend))
+    return OptionsEdit(in_effect, declared, backend.spec, is_revert(backend, now), had_default_flag, groups)
 
 
 def _stored(backend: KeystoneIdentityBackend) -> ReplacedSearch | None:

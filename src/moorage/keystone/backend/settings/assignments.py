@@ -18,7 +18,11 @@ class Project:
 
 @dataclass(frozen=True, slots=True)
 class Assignment:
-    """A group's declared role assignment, by names. Without a target, it applies to the backend's domain."""
+    """A group's declared role assignment, by names. Without a target, it applies to the backend's domain.
+
+    `source` names the KeystoneProject that declares it, if the backend does not. `project_id` is then that resource's
+    project, and is empty until the project exists.
+    """
 
     group: str
     role: str
@@ -28,6 +32,13 @@ class Assignment:
     inherited: bool = False
     role_domain: str = ""
     is_extra: bool = field(default=False, compare=False)
+    source: str = ""
+    project_id: str = ""
+
+    @property
+    def alias(self) -> tuple[str, str, str]:
+        """Identifies the recorded assignments that this stands for while it is unresolved. An ID survives a rename."""
+        return (self.group.casefold(), self.role, self.project_id) if self.project_id else self.names
 
     @property
     def names(self) -> tuple[str, str, str]:

@@ -1,4 +1,4 @@
-"""Identify the Keystone of a stored backend. A Keystone and an ExternalKeystone may have the same name."""
+"""Identify the Keystone of a stored backend or project. A Keystone and an ExternalKeystone may have the same name."""
 
 from typing import Final
 
@@ -10,6 +10,11 @@ EXTERNAL_KEYSTONES: Final = ResourceType(GROUP, VERSION, "ExternalKeystone", "ex
 MISSING_KIND: Final = (
     "to use the ExternalKeystone of that name, create the backend with keystoneRef.kind: ExternalKeystone"
 )
+# The reasons why a resource cannot use its Keystone.
+NO_KEYSTONE: Final = "KeystoneNotFound"
+NO_CREDENTIAL: Final = "AdminSecretUnavailable"
+API_NOT_READY: Final = "WaitingForKeystoneAPI"
+
 BY_KEYSTONE: Final = "backend-by-keystone"
 """Index of backends by `keystone_id`."""
 

@@ -12,7 +12,6 @@ from ldap3 import BASE, DEREF_NEVER, LEVEL, SUBTREE, Connection
 from ldap3.core import results
 from ldap3.core.exceptions import LDAPException
 
-from moorage.keystone.backend.settings.assignments import group_names
 from moorage.keystone.backend.settings.compare.effects import Effect
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit
 from moorage.keystone.backend.settings.ldap.stored import effective_options
@@ -67,7 +66,7 @@ def sought_in(edit: OptionsEdit) -> Sought:
     """Describe an edit to the code that samples a directory."""
     effects = {effect for name in edit.changed for effect in edit.effects(name)}
     return Sought(
-        groups=[*group_names(edit.spec)],
+        groups=edit.groups,
         options={name: effective_options({"ldap": section}) for name, section in edit.sections.items()},
         likely_enabled={name: enabled_filter(section) for name, section in edit.sections.items()},
         has_other_source=edit.has_other_source,

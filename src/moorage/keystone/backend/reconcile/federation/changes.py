@@ -70,7 +70,7 @@ def provider_changes(state: FederationState) -> Iterator[Edit]:
         path = f"spec.{spec.type.lower()}.protocolID"
         yield Edit(path, protocols, f"{protocols}, {desired.protocol}", may(Effect.WIDENS_ACCESS))
 
-    added = [item for item in state.assignments if state.roles.resolved.get(item) not in state.roles.grants]
+    added = [item for item in state.requested_assignments if state.roles.resolved.get(item) not in state.roles.grants]
     if added:
         roles = ", ".join(map(_described, added))
         yield Edit("spec.groups", "", roles, may(Effect.WIDENS_ACCESS))

@@ -3,17 +3,14 @@
 The backend creates every declared group, so only the rules can show that such a name is misspelt.
 """
 
-from collections.abc import Iterator
 from dataclasses import replace
 from difflib import get_close_matches
 
 from moorage.core.digest import json_digest
 from moorage.core.edits import HeldChange, is_forced
 from moorage.keystone.backend.delivery.accepted import accepted_backend, with_fields
-from moorage.keystone.backend.reconcile.roles.record import recorded_groups
+from moorage.keystone.backend.reconcile.roles.project_entries import mapped_names
 from moorage.keystone.backend.settings.causes import SUSPECTED_TYPO
-from moorage.keystone.mapping.references import references_in
-from moorage.keystone.mapping.rules import keystone_rules
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.federation import FederationGroup
 
@@ -48,7 +45,7 @@ def held_groups(state: FederationState) -> HeldChange | None:
 
     A group that a declared rule names is no typo. It only waits until that rule is in effect.
     """
-    named = set(_mapped_names(state.declared))
+    named = set(mapped_names(state.declared))
     typos = [f"{old.name!r} to {name!r}" for name, old in _replaced_groups(state).items() if name not in named]
     if not typos:
         return None
@@ -68,7 +65,7 @@ def _replaced_groups(state: FederationState) -> dict[str, FederationGroup]:
 
     before = _groups(accepted)
     after = _groups(state.declared)
-    mapped = set(_mapped_names(state.in_effect))
+    mapped = set(mapped_names(state.in_effect))
 
     replaced = {}
     for name in sorted(after.keys() - before.keys() - mapped):
@@ -78,21 +75,6 @@ def _replaced_groups(state: FederationState) -> dict[str, FederationGroup]:
                 replaced[name] = before[closest]
 
     return {} if replaced and is_forced(state.declared.metadata.annotations, _revision(state)) else replaced
-
-
-def _mapped_names(backend: KeystoneIdentityBackend) -> Iterator[str]:
-    """Yield the domain's groups that the rules name: literally, by ID, or in the whitelist of a claim."""
-    own_domain = (backend.spec.domain.name, backend.status.domain_id)
-    names = {group.id: group.name for group in recorded_groups(backend)}
-
-    for rule in keystone_rules(backend.spec.mappings):
-        yield from (name for remote in rule["remote"] for name in remote.get("whitelist", ()))
-
-        for group in (item for item in references_in(rule["local"]) if item.kind == "group"):
-            if group.id in names:
-                yield names[group.id]
-            elif group.domain and group.domain.label in own_domain:
-                yield group.name
 
 
 def _groups(backend: KeystoneIdentityBackend) -> dict[str, FederationGroup]:

@@ -61,7 +61,7 @@ async def with_objects(ctx: ReconcileContext, state: FederationState, identity: 
         return replace(state, objects=found)
 
     groups = await _groups(state, desired, identity)
-    roles = await observe_roles(ctx, state, identity, state.assignments, groups)
+    roles = await observe_roles(ctx, state, identity, state.requested_assignments, groups)
     taken_by = await _recheck_remote_id(state, desired, identity)
     state = replace(state, objects=replace(found, taken_by=taken_by), roles=roles)
     return await with_other_roles(ctx, state, identity, is_resolved=True)

@@ -24,6 +24,7 @@ from moorage.keystone.backend.reconcile.lifecycle.report_parts import (
     domain_status,
     events_of,
     false_condition,
+    first_cause,
     first_hold,
     for_generation,
     ready_condition,
@@ -35,6 +36,7 @@ from moorage.keystone.backend.reconcile.roles.ownership import (
     ownership_status,
     roles_note,
 )
+from moorage.keystone.backend.reconcile.roles.project_report import projects_status
 from moorage.keystone.backend.reconcile.roles.typos import suspected_typo
 from moorage.keystone.backend.reconcile.rule import RuleResult, Rules, evaluate
 from moorage.keystone.backend.settings import causes
@@ -81,7 +83,7 @@ def report(state: FederationState, outcome: Outcome) -> Report:
 
     objects = next(item for item in found if item.type == FEDERATION_OBJECTS_READY)
     status = domain_status(state, domain) | _details(state) | _records(state)
-    status |= ownership_status(state)
+    status |= ownership_status(state) | projects_status(state, first_cause(required))
     if not _awaits_removals(state):
         status |= accepted_status(state, in_effect=objects.is_true or _has_users(state))
     status |= approval_status(state, status, approved=state.proposal, fallback=state.fallback)
@@ -224,7 +226,7 @@ def _objects_message(state: FederationState) -> str:
 
 def _mappings_message(state: FederationState) -> str:
     desired = state.desired_objects
-    counts = f"{len(desired.rules)} rules, {len(desired.groups)} groups, {len(state.assignments)} role assignments"
+    counts = f"{len(desired.rules)} rules, {len(desired.groups)} groups, {len(state.roles.resolved)} role assignments"
     return f"{counts} are applied{roles_note(state)}"
 
 

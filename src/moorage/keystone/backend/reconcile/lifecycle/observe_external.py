@@ -4,12 +4,12 @@ from dataclasses import replace
 from functools import partial
 
 from moorage.core.meta import Key
-from moorage.keystone.backend.clients.keystone.external import identity_of
+from moorage.keystone.backend.clients.keystone.external import api_fault, identity_of
 from moorage.keystone.backend.delivery import released_files
 from moorage.keystone.backend.reconcile import metrics
 from moorage.keystone.backend.reconcile.state import BackendState, KeystoneFacts
 from moorage.keystone.backend.settings.render_inputs import Fault
-from moorage.keystone.types.external import API_READY, DOMAINS_SUFFIX, FEDERATION_SUFFIX, ExternalKeystone
+from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX, ExternalKeystone
 from moorage.kube.resources import SECRETS
 from moorage.runtime.context import ReconcileContext
 
@@ -17,7 +17,7 @@ from moorage.runtime.context import ReconcileContext
 def with_keystone[State: BackendState](ctx: ReconcileContext, state: State, keystone: ExternalKeystone) -> State:
     """Add the Keystone's state and its client. A terminating one still serves, because it waits for its backends."""
     identity = identity_of(ctx, keystone, partial(metrics.called, state.in_effect.key))
-    why = identity.message if isinstance(identity, Fault) else _api_fault(keystone)
+    why = identity.message if isinstance(identity, Fault) else api_fault(keystone)
     ours = state.name, state.in_effect.metadata.generation
     skipped = (item for item in keystone.status.skipped_backends if (item.name, item.observed_generation) == ours)
     facts = KeystoneFacts(
@@ -27,8 +27,6 @@ def with_keystone[State: BackendState](ctx: ReconcileContext, state: State, keys
         deployed_by=keystone.spec.deployed_by,
         api_ready=not why,
         api_message=why,
-        admin_user="",
-        admin_secret="",
         skip_message=next((item.message for item in skipped), ""),
     )
     return replace(
@@ -46,14 +44,3 @@ def _awaits_file_release(ctx: ReconcileContext, state: BackendState, keystone: E
     return bool(
         released_files.pending(ctx.cache.get(SECRETS, Key(keystone.metadata.namespace, name)), [state.in_effect])
     )
-
-
-def _api_fault(keystone: ExternalKeystone) -> str:
-    """Explain why the ExternalKeystone's API must not be used yet, or return "".
-
-    The first login is left to the ExternalKeystone controller, which records a rejection.
-    """
-    api = next((item for item in keystone.status.conditions if item.type == API_READY), None)
-    if api is None:
-        return "its credential has not been checked yet"
-    return "" if api.status == "True" else api.message

@@ -9,26 +9,22 @@ from moorage.core import conditions
 from moorage.core.edits import HeldChange
 from moorage.core.health import health_of
 from moorage.core.meta import JsonObject, Key, is_terminating, status_of, text_at
-from moorage.core.secret import SecretText
-from moorage.keystone.addresses import internal_endpoint
-from moorage.keystone.backend.clients.caches import tokens_of
-from moorage.keystone.backend.clients.keystone.admin_login import password_of, shared_login
+from moorage.keystone.backend.clients.keystone import deployed
 from moorage.keystone.backend.delivery.mount import Delivery
-from moorage.keystone.backend.delivery.observe_files import data_of, external_keystone, mount_of
+from moorage.keystone.backend.delivery.observe_files import external_keystone, mount_of
 from moorage.keystone.backend.delivery.observe_pods import old_pods_remain
 from moorage.keystone.backend.reconcile import metrics
 from moorage.keystone.backend.reconcile.adoption.succession import with_claimed_domain
+from moorage.keystone.backend.reconcile.roles.project_entries import projects_of
 from moorage.keystone.backend.reconcile.state import BackendState, KeystoneFacts, Lookup, own_ids
 from moorage.keystone.backend.render import VARIANTS, project
 from moorage.keystone.backend.rollout.ldap_removals import Removal
-from moorage.keystone.backend.settings.reference import EXTERNAL_KEYSTONES, keystone_key, keystone_type
-from moorage.keystone.backend.settings.render_inputs import Data, RenderInputs
+from moorage.keystone.backend.settings.reference import EXTERNAL_KEYSTONES, NO_CREDENTIAL, keystone_key, keystone_type
+from moorage.keystone.backend.settings.render_inputs import Fault, RenderInputs
 from moorage.keystone.types.backend import DOMAIN_READY, READY, KeystoneIdentityBackend
 from moorage.keystone.types.external import ExternalKeystone
 from moorage.keystone.types.service import KIND as KEYSTONE
-from moorage.keystone.types.service import AdminLogin
-from moorage.kube.resources import SECRETS
-from moorage.openstack.identity.client import Identity, IdentityError, Login
+from moorage.openstack.identity.client import Identity, IdentityError
 from moorage.runtime.context import ReconcileContext
 
 from . import observe_external as external
@@ -55,6 +51,7 @@ def read_state[State: BackendState](
     desired = project(backend, inputs)
     mount = mount_of(ctx, backend, desired)
     is_missing = keystone is None and cloud is None
+    stored_keystone = ctx.cache.get(keystone_type(obj), keystone_key(obj))
 
     state = source(
         declared,
@@ -65,13 +62,14 @@ def read_state[State: BackendState](
         _delivery(backend, cloud),
         ctx.now(),
         held=held,
-        keystone_health=health_of(ctx.cache.get(keystone_type(obj), keystone_key(obj)) or {}),
+        keystone_health=health_of(stored_keystone or {}),
         other_kind_exists=is_missing and bool(ctx.cache.get(EXTERNAL_KEYSTONES, keystone_key(obj))),
         conflicting=conflicts_of(ctx, backend, obj, mount),
         successors=successors_of(ctx, obj),
         deletion_age=_deletion_age(backend, ctx.now()),
+        projects=projects_of(ctx.cache, obj, backend),
     )
-    return external.with_keystone(ctx, state, cloud) if cloud else _with_identity(ctx, state)
+    return external.with_keystone(ctx, state, cloud) if cloud else _with_identity(ctx, state, stored_keystone)
 
 
 def _delivery(backend: KeystoneIdentityBackend, cloud: ExternalKeystone | None) -> Delivery:
@@ -99,24 +97,17 @@ def _keystone(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> Keysto
     obj = ctx.cache.get(KEYSTONE.resource, Key(backend.metadata.namespace, name))
     if obj is None or backend.spec.keystone_ref.is_external:
         return None
-    bootstrap = obj["spec"]["bootstrap"]
-    stored = conditions.from_wire(status_of(obj).get("conditions"))
-    usable, why = usability(obj)
-    ready, bootstrapped = (conditions.find(stored, type_) for type_ in (READY, "BootstrapReady"))
-    admin_login = status_of(obj).get("adminLogin")
+    usable, why = deployed.usability(obj)
+    ready = conditions.find(conditions.from_wire(status_of(obj).get("conditions")), READY)
     return KeystoneFacts(
         name=name,
         terminating=is_terminating(obj),
         api_ready=usable,
         api_message=why,
-        admin_user=bootstrap.get("adminUser", "admin"),
-        admin_secret=bootstrap["adminPasswordSecretRef"]["name"],
         sidecar=bool((obj["spec"].get("federation") or {}).get("proxyImage")),
         not_ready_message=ready.message if ready and not ready.is_true else "",
-        bootstrapped_at=bootstrapped.last_transition_time if bootstrapped else "",
         skip_message=_skip_message(obj, backend),
         image_tag=text_at(obj, "spec", "image", "tag"),
-        admin_login=AdminLogin.model_validate(admin_login) if admin_login else None,
     )
 
 
@@ -126,55 +117,17 @@ def _skip_message(keystone: JsonObject, backend: KeystoneIdentityBackend) -> str
     return next((item["message"] for item in skipped if (item["name"], item["observedGeneration"]) == ours), "")
 
 
-def usability(keystone: JsonObject) -> tuple[bool, str]:
-    """Check that the API is up and bootstrapped. Every login fails until the bootstrap Job completes."""
-    stored = conditions.from_wire(status_of(keystone).get("conditions"))
-    api, bootstrap, ready = (conditions.find(stored, name) for name in ("KeystoneAPIReady", "BootstrapReady", READY))
-
-    if api is None or not api.is_true:
-        # A reconcile that stops at an earlier step leaves the API's condition as it was, so Ready has the newer cause.
-        cause = ready if ready and not ready.is_true else api
-        return False, cause.message if cause else ""
-    if bootstrap is not None and not bootstrap.is_true:
-        return False, f"its administrator is not set up yet: {bootstrap.message}"
-    return True, ""
-
-
-def _with_identity[State: BackendState](ctx: ReconcileContext, state: State) -> State:
-    """Add the Identity client, or the reason why the admin password is unavailable."""
-    keystone = state.keystone
-    if keystone is None:
+def _with_identity[State: BackendState](ctx: ReconcileContext, state: State, keystone: JsonObject | None) -> State:
+    """Add the Identity client, or the reason why there is none."""
+    if keystone is None or state.keystone is None:
         return state
-    namespace = state.in_effect.metadata.namespace
-    password, fault = _password(data_of(ctx, namespace, keystone.admin_secret), keystone.admin_secret)
-    if fault:
-        return replace(state, admin_fault=fault)
 
-    tokens = tokens_of(ctx)
-    url = internal_endpoint(keystone.name, namespace)
-    login = Login(url, keystone.admin_user, SecretText(password), keystone.bootstrapped_at)
-
-    if record := keystone.admin_login:
-        # A new password would count as a failure until bootstrap has set it.
-        secret = ctx.cache.get(SECRETS, Key(namespace, f"{keystone.name}-bootstrap"))
-        if secret is None or secret["metadata"]["resourceVersion"] != record.secret_version:
-            why = keystone.api_message or "bootstrap has not set the administrator's new password yet"
-            return replace(state, keystone=replace(keystone, api_ready=False, api_message=why))
-        login = shared_login(tokens, replace(login, password=password_of(secret)), record)
-
-    counted = partial(metrics.called, state.in_effect.key)
-    return replace(state, identity=Identity(ctx.workloads, login, tokens, counted))
-
-
-def _password(data: Data | None, name: str) -> tuple[str, str]:
-    """Return the password and an error message, one of which is empty."""
-    if data is None:
-        return "", f"admin Secret {name} does not exist"
-    try:
-        password = data.get("password", b"").decode().rstrip("\r\n")
-    except UnicodeDecodeError:
-        return "", f"key password of admin Secret {name} is not UTF-8 text"
-    return password, "" if password else f"key password of admin Secret {name} is missing or empty"
+    identity = deployed.identity_of(ctx, keystone, partial(metrics.called, state.in_effect.key))
+    if not isinstance(identity, Fault):
+        return replace(state, identity=identity)
+    if identity.reason == NO_CREDENTIAL:
+        return replace(state, admin_fault=identity.message)
+    return replace(state, keystone=replace(state.keystone, api_ready=False, api_message=identity.message))
 
 
 def with_fix(state: BackendState, error: IdentityError) -> str:

@@ -148,8 +148,14 @@ def conflict_report(state: BackendState, condition_type: str, message: str) -> R
     for type_ in (condition_type, READY):
         found[type_] = conditions.false(type_, reason, message)
 
-    forgotten = dict.fromkeys(("applied", "domainConfig", "ownsRoles"))
+    forgotten = dict.fromkeys(("applied", "domainConfig", "ownsRoles", "projects"))
     return Report(tuple(found.values()), forgotten, (Event("Warning", reason, message),), checks=())
+
+
+def first_cause(required: Sequence[Condition]) -> str:
+    """Return the reason of the condition that Ready names, or ""."""
+    unmet = (item.reason for item in required if not item.is_true)
+    return min(unmet, key=lambda reason: reason in _CONSEQUENCES, default="")
 
 
 def _causes_first(found: Sequence[Condition]) -> Sequence[str]:

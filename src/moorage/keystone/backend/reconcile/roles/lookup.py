@@ -1,26 +1,35 @@
 """Resolve role assignments to IDs, and read which of them exist."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final
 
+from moorage.core.reconcile_request import RECONCILE_AT
 from moorage.keystone.backend.clients.caches import shared_cache
-from moorage.keystone.backend.reconcile.role_state import Roles
+from moorage.keystone.backend.reconcile.role_state import Obstacle, Roles
 from moorage.keystone.backend.reconcile.state import BackendState
 from moorage.keystone.backend.settings.assignments import Assignment, Project
 from moorage.openstack.identity.access import SYSTEM, Grant, Scope
+from moorage.openstack.identity.administrators import CLOUD_WIDE_ROLES
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import IncompleteList
 from moorage.runtime.context import ReconcileContext
 
 from .grants import GrantReader
+from .record import assigned
+
+ROLE_REFUSED: Final = "RoleRefused"
 
 NAME_TTL: Final = timedelta(minutes=5)
 """Lifetime of cached role and project IDs. Missing names are not cached."""
 MAX_PROJECT_LOOKUPS: Final = 4
 """With more unknown projects than this in a domain, list them all instead of querying each name."""
+
+
+_ROLE_GRACE: Final = timedelta(seconds=2)
+"""A list of roles that is this new counts as checked, so that many backends can share it."""
 
 
 async def observe_roles(
@@ -30,12 +39,59 @@ async def observe_roles(
     assignments: Sequence[Assignment],
     groups: Mapping[str, str],
 ) -> Roles:
-    """Resolve the assignments and read which exist. `groups` has IDs by name. Raises IdentityError."""
-    resolved, missing = await shared_cache(ctx, NameCache).resolve(identity, assignments, state, ctx.now())
-    roles = Roles(resolved=resolved, missing=missing).with_groups(groups)
+    """Resolve the assignments and read which exist. `groups` has IDs by name. Raises IdentityError.
 
+    A name may have moved to another object, so a remembered ID never leads to a grant, and an edit discards it.
+    """
+    names = shared_cache(ctx, NameCache)
+    is_edited = bool(assignments) and _is_edited(state)
+    if is_edited:
+        names.expire(identity.url, ctx.now())
+
+    roles = (await names.resolve(identity, assignments, state, ctx.now())).with_groups(groups)
     grants = await shared_cache(ctx, GrantReader).read(state, identity, roles.resolved.values())
-    return replace(roles, grants=grants)
+
+    if not is_edited and (roles.obstacles or not grants.issuperset(roles.resolved.values())):
+        names.expire(identity.url, ctx.now())
+        checked = (await names.resolve(identity, assignments, state, ctx.now())).with_groups(groups)
+        if checked.resolved != roles.resolved:
+            grants = await shared_cache(ctx, GrantReader).read(state, identity, checked.resolved.values())
+        roles = checked
+
+    return replace(roles, grants=grants, renamed=await _renamed(state, identity, roles))
+
+
+def _is_edited(state: BackendState) -> bool:
+    """Whether the backend has changed, or `moorage reconcile` has named it, since its last reconcile."""
+    backend = state.declared
+    requested = (backend.metadata.annotations or {}).get(RECONCILE_AT)
+    is_requested = requested not in (None, backend.status.last_handled_reconcile_at)
+    return is_requested or backend.metadata.generation != backend.status.observed_generation
+
+
+async def _renamed(state: BackendState, identity: Identity, roles: Roles) -> dict[Project, str]:
+    """Find the current names of the missing projects on which the backend has granted roles."""
+    missing = [item for item in roles.missing if isinstance(item, Project)]
+    recorded = {entry.item.project: entry.item.project_id for entry in assigned(state)} if missing else {}
+
+    renamed = {}
+    for project in [item for item in missing if recorded.get(item.name)][:MAX_PROJECT_LOOKUPS]:
+        found = await identity.access.find("project", recorded[project.name] or "")
+        if found and found["name"] != project.name:
+            renamed[project] = found["name"]
+    return renamed
+
+
+def _obstacle(assignment: Assignment, role: str | None, project: str, cloud_wide: Collection[str]) -> Obstacle | None:
+    """Check a KeystoneProject's entry, given the IDs that its names lead to."""
+    if not role:
+        return Obstacle("RoleNotFound", f"Keystone has no role {assignment.role!r}. Correct the name, or create it")
+    if role in cloud_wide:
+        why = f"role {assignment.role!r} is or implies a role that reaches beyond the project, such as admin"
+        return Obstacle(ROLE_REFUSED, f"{why}. Only a backend's spec.groups can give it")
+    if project != assignment.project_id:
+        return Obstacle("WaitingForProject", "no role is granted until the project has its declared name")
+    return None
 
 
 @dataclass
@@ -52,7 +108,7 @@ class NameCache:
 
     async def resolve(
         self, identity: Identity, assignments: Sequence[Assignment], state: BackendState, now: datetime
-    ) -> tuple[Mapping[Assignment, Grant], tuple[Project | str, ...]]:
+    ) -> Roles:
         """Resolve assignments to IDs, leaving the group empty. Also describe the names that do not exist."""
         roles = await self._roles(identity, {item.role for item in assignments if not item.role_domain}, now)
         projects = await self._projects(identity, {item.project for item in assignments if item.project}, state, now)
@@ -66,11 +122,17 @@ class NameCache:
 
         found: dict[Assignment, Grant] = {}
         missing: dict[Project | str, None] = {}
+        obstacles: dict[Assignment, Obstacle] = {}
+        cloud_wide = await self._cloud_wide(identity, now) if any(item.source for item in assignments) else {}
         for item in assignments:
             role = role_ids.get((item.role_domain, item.role))
             scope = SYSTEM if item.system else Scope("domain", domains[item.domain], item.inherited)
             if item.project:
                 scope = Scope("project", projects.get(item.project, ""), item.inherited)
+
+            if item.source and (obstacle := _obstacle(item, role, scope.id, cloud_wide)):
+                obstacles[item] = obstacle
+                continue
 
             if not role:
                 missing[f"role {item.role!r}" + (f" of domain {item.role_domain!r}" if item.role_domain else "")] = None
@@ -78,7 +140,14 @@ class NameCache:
                 missing[item.project or f"domain {item.domain or state.domain_name!r}"] = None
             if role and scope.id:
                 found[item] = Grant("", role, scope)
-        return found, tuple(missing)
+        refused = frozenset(item for item, obstacle in obstacles.items() if obstacle.reason == ROLE_REFUSED)
+        return Roles(resolved=found, missing=tuple(missing), obstacles=obstacles, cloud_wide=refused)
+
+    def expire(self, url: str, now: datetime) -> None:
+        roles = self._entries.get((url, "roles"))
+        self.forget(url)
+        if roles is not None and now - roles.since < _ROLE_GRACE:
+            self._entries[url, "roles"] = roles
 
     def forget(self, url: str) -> None:
         """Drop a Keystone's IDs after a failed write, since they may be outdated."""
@@ -92,6 +161,14 @@ class NameCache:
         if not names <= kept.keys():
             kept = self._store(identity.url, "roles", await identity.access.roles(names), now)
         return kept
+
+    async def _cloud_wide(self, identity: Identity, now: datetime) -> Mapping[str, str]:
+        """Return a mapping whose keys are the IDs of the roles that no KeystoneProject may give."""
+        if kept := self._get(identity.url, "cloud-wide roles", now):
+            return kept
+
+        (ids,) = await identity.access.roles_implying(CLOUD_WIDE_ROLES)
+        return self._store(identity.url, "cloud-wide roles", dict.fromkeys(ids, ""), now)
 
     async def _projects(
         self, identity: Identity, desired: set[Project], state: BackendState, now: datetime

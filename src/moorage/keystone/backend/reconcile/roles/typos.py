@@ -12,7 +12,7 @@ from moorage.keystone.backend.settings.assignments import Assignment, assignment
 from moorage.keystone.backend.settings.causes import SUSPECTED_TYPO
 
 from .ownership import claims_all_roles
-from .record import retained, undeclared, unresolved_assignments
+from .record import assigned, retained, undeclared, unresolved_assignments
 
 if TYPE_CHECKING:
     from moorage.keystone.backend.reconcile.state import BackendState
@@ -27,19 +27,30 @@ def held_removals(state: BackendState) -> dict[Assignment, Entry]:
     if not removed:
         return {}
 
-    held = {item: entry for item, entry in replacements(state).items() if state.names_missing_object(item)}
+    held = {item: entry for item, entry in replacements(state).items() if _is_wrong(state, item)}
 
     stored = _stored_pairs(state)
-    by_key = {_key(entry.key): entry for entry in removed}
+    by_key = {text_of(entry.key): entry for entry in removed}
     for assignment in unresolved_assignments(state):
-        if entry := by_key.get(stored.get(_key(assignment.names), "")):
+        if entry := by_key.get(stored.get(text_of(assignment.alias), "")):
             held[assignment] = entry
 
-    return {} if is_forced(state.declared.metadata.annotations, _revision(held)) else held
+    if is_forced(state.declared.metadata.annotations, _revision(_own(held))):
+        return {item: entry for item, entry in held.items() if item.source}
+    return held
+
+
+def _is_wrong(state: BackendState, assignment: Assignment) -> bool:
+    return assignment in state.projects.refused or state.names_missing_object(assignment)
+
+
+def _own(held: dict[Assignment, Entry]) -> dict[Assignment, Entry]:
+    """Leave out the entries of KeystoneProjects, which report their own typos."""
+    return {item: entry for item, entry in held.items() if not item.source}
 
 
 def suspected_typo(state: BackendState) -> HeldChange | None:
-    held = held_removals(state)
+    held = _own(held_removals(state))
     if not held:
         return None
 
@@ -61,18 +72,22 @@ def replacements(state: BackendState) -> dict[Assignment, Entry]:
         return {}
 
     earlier = set(assignments_of(accepted.spec))
-    added = [item for item in state.assignments if item not in earlier]
+    known = {text_of(alias) for entry in assigned(state) for alias in entry.aliases} | _stored_pairs(state).keys()
+    added = [item for item in state.assignments if not item.source and item not in earlier]
+    added += [item for item in state.assignments if item.project_id and text_of(item.alias) not in known]
 
     replaced = {}
     for assignment in added:
-        if assignment in state.roles.resolved:
+        if assignment in state.roles.resolved or assignment in state.roles.cloud_wide:
             continue
 
+        # A project's file delays no removal elsewhere.
+        nearby = [entry for entry in removed if assignment.project_id in ("", entry.item.project_id)]
+
         # Another added assignment may be the real replacement, as in a demotion.
-        entry = _closest(assignment.names, removed)
+        entry = _closest(assignment.names, nearby)
         if entry is not None and _closest(entry.names, added) == assignment:
             replaced[assignment] = entry
-
     return replaced
 
 
@@ -108,15 +123,17 @@ def _closest[Named: (Assignment, Entry)](names: tuple[str, str, str], candidates
 
 
 def _stored_pairs(state: BackendState) -> dict[str, str]:
-    rejections = state.in_effect.status.rejections or ()
-    return next((item.in_effect or {} for item in rejections if item.cause == SUSPECTED_TYPO), {})
+    status = state.in_effect.status
+    own = (item.in_effect for item in status.rejections or () if item.cause == SUSPECTED_TYPO)
+    of_projects = (report.unresolved for report in (status.projects or {}).values())
+    return {name: kept for pairs in (*own, *of_projects) for name, kept in (pairs or {}).items()}
 
 
 def _pairs(held: dict[Assignment, Entry]) -> dict[str, str]:
-    return {_key(assignment.names): _key(entry.key) for assignment, entry in held.items()}
+    return {text_of(assignment.names): text_of(entry.key) for assignment, entry in held.items()}
 
 
-def _key(parts: tuple[str, str, str]) -> str:
+def text_of(parts: tuple[str, str, str]) -> str:
     return "/".join(parts)
 
 

@@ -9,6 +9,7 @@ from functools import cached_property
 from typing import Final
 
 from moorage.core.invisible import escaped
+from moorage.keystone.backend.settings.assignments import group_names
 from moorage.keystone.backend.settings.ldap.defaults import completed_options
 from moorage.keystone.backend.settings.ldap.disabled_accounts import (
     ENABLED_PREFIX,
@@ -52,6 +53,7 @@ class OptionsEdit:
     spec: Spec
     is_revert: bool = False
     had_default_flag: bool = False
+    project_groups: tuple[str, ...] = ()
 
     @classmethod
     def between(cls, old: Spec, new: Spec) -> OptionsEdit:
@@ -59,6 +61,11 @@ class OptionsEdit:
         return cls(
             section_of(old), section_of(new), new, had_default_flag=uses_enabled_defaults(old.extra_options or {})
         )
+
+    @property
+    def groups(self) -> list[str]:
+        """The groups that have roles, and that Keystone must therefore still find."""
+        return [*dict.fromkeys((*group_names(self.spec), *self.project_groups))]
 
     @cached_property
     def before(self) -> dict[str, str]:

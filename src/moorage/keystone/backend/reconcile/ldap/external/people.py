@@ -11,7 +11,6 @@ from typing import Final
 
 from moorage.keystone.backend.reconcile.ldap.user_sample import sample_users
 from moorage.keystone.backend.reconcile.ldap.users import DIRECTORY_ERRORS, groups_of
-from moorage.keystone.backend.settings.assignments import group_names
 from moorage.keystone.backend.settings.compare.effects import Effect
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit
 from moorage.openstack.identity.client import Identity
@@ -34,7 +33,7 @@ async def confirmed_change(
 ) -> AccessChange:
     today = own.today
     if edit.has_other_source:  # the operator has searched only the new server
-        unseen = [name for name in group_names(edit.spec) if name not in today.groups]
+        unseen = [name for name in edit.groups if name not in today.groups]
         with suppress(*DIRECTORY_ERRORS):  # the edit may replace a server that is down
             today = today._replace(groups=[*today.groups, *await _groups(identity, domain, unseen)])
 
@@ -53,7 +52,7 @@ async def confirmed_change(
 async def listed_change(identity: Identity, domain: str, temporary: str, edit: OptionsEdit) -> AccessChange:
     """Compare by Keystone's lists. With only two sets of options, an omission is blamed for all that it can cause."""
     omitted = {effect for name in edit.omitted for effect in edit.effects(name)}
-    declared_groups = group_names(edit.spec)
+    declared_groups = edit.groups
     try:
         today, is_listable = await _sample(identity, domain, declared_groups)
     except DIRECTORY_ERRORS as error:

@@ -16,11 +16,11 @@ from moorage.keystone.backend.reconcile.ldap.state import DirectoryState
 from moorage.keystone.backend.reconcile.ldap.users import ANY_NAME, DIRECTORY_ERRORS, find_member, find_user
 from moorage.keystone.backend.reconcile.state import domain_id_of
 from moorage.keystone.backend.rollout.reverts import options_edit
-from moorage.keystone.backend.settings.assignments import group_names
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit
 from moorage.keystone.backend.settings.ldap.api_config import section_of
 from moorage.keystone.backend.settings.ldap.defaults import TIMEOUT_OPTIONS
 from moorage.keystone.backend.settings.ldap.stored import effective_options
+from moorage.keystone.backend.settings.project_roles import groups_in_use
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import Forbidden, NotConnected, Refused, ServerFailed
 from moorage.openstack.scripts.access_change import AccessChange, Samples, change_of
@@ -137,7 +137,7 @@ async def _nobody_left(state: DirectoryState, identity: Identity, temporary_doma
     if tried.all_disabled:  # only an unbounded list could show that the stored settings enable nobody either
         return NO_ENABLED_USER
 
-    groups = group_names(state.in_effect.spec)
+    groups = groups_in_use(state.in_effect)
     if not groups or await _has_member(identity, temporary_domain, groups, tried):
         return ""
 

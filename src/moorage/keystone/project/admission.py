@@ -1,0 +1,123 @@
+"""Default and validate a KeystoneProject, without connecting to its Keystone."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from moorage.core.invisible import has_invisible
+from moorage.core.meta import JsonObject, key_of, text_at
+from moorage.core.spelling import did_you_mean
+from moorage.keystone.backend.settings.reference import keystone_id
+from moorage.keystone.types.project import KIND, MAX_NAME_LENGTH, KeystoneProject, Quotas, Spec
+from moorage.openstack.identity.administrators import CLOUD_WIDE_ROLES, RESERVED_PROJECTS
+from moorage.runtime.validation import validate_model, with_defaults
+from moorage.schema.fielderror import FieldError, duplicate, forbidden, invalid, required
+from moorage.schema.review import Admission, Review, Verdict
+
+from .quota_keys import is_known, known_keys
+
+_MAX_LIMIT: Final = 2**31 - 1
+_MAX_CHARACTER: Final = "\uffff"
+"""Keystone's tables in MySQL store at most three bytes per character."""
+
+
+def default(obj: JsonObject) -> JsonObject:
+    return with_defaults(KIND, obj)
+
+
+def validate(review: Review) -> Verdict:
+    return validate_model(
+        KIND,
+        review,
+        lambda project: [
+            *_check_name(project),
+            *_check_unique(review),
+            *_check_deletion(project.spec),
+            *_check_groups(project.spec),
+            *_check_quotas(project.spec.quotas or Quotas()),
+            *_check_volume_types(project.spec),
+        ],
+    )
+
+
+def _check_text(path: str, text: str) -> Iterator[FieldError]:
+    if not text or text != text.strip() or has_invisible(text):
+        yield invalid(path, text, "must not be empty, start or end with a space, or have an invisible character")
+    elif max(text) > _MAX_CHARACTER:
+        yield invalid(path, text, "has a character that OpenStack cannot store, such as an emoji; remove it")
+
+
+def _check_name(project: KeystoneProject) -> Iterator[FieldError]:
+    name = project.project_name
+    path = "spec.name" if project.spec.name else "metadata.name"
+
+    yield from _check_text(path, name)
+    yield from _check_text("spec.domainName", project.spec.domain_name)
+    if max(project.spec.description or " ") > _MAX_CHARACTER:
+        yield forbidden("spec.description", "has a character that Keystone cannot store, such as an emoji; remove it")
+
+    if len(name) > MAX_NAME_LENGTH:
+        yield required("spec.name", f"a project's name has at most {MAX_NAME_LENGTH} characters, so set a shorter one")
+    if name.lower() in RESERVED_PROJECTS:
+        yield invalid(path, name, "is the name of the administrator's or the services' project; choose another")
+
+
+def _place(project: JsonObject) -> list[str]:
+    """Identify the project that a resource declares. MySQL ignores the letter case of names."""
+    name = text_at(project, "spec", "name") or text_at(project, "metadata", "name")
+    return [f"{keystone_id(project)}/{text_at(project, 'spec', 'domainName')}/{name}".casefold()]
+
+
+def _check_unique(review: Review) -> Iterator[FieldError]:
+    own = review.object
+    for other in review.siblings:
+        if key_of(other).name != key_of(own).name and _place(other) == _place(own):
+            why = (
+                f"KeystoneProject {key_of(other).name} already declares this project; edit that, or choose another name"
+            )
+            yield forbidden("spec.name", why)
+
+
+def _check_deletion(spec: Spec) -> Iterator[FieldError]:
+    if spec.mode == "Adopt" and spec.deletion_policy == "Delete":
+        yield forbidden("spec.deletionPolicy", "an adopted project is never deleted; remove this field")
+
+
+def _check_groups(spec: Spec) -> Iterator[FieldError]:
+    cloud_wide = {role.lower() for role in CLOUD_WIDE_ROLES}
+    seen = set()
+
+    for index, group in enumerate(spec.groups or ()):
+        path = f"spec.groups[{index}]"
+        yield from _check_text(f"{path}.name", group.name)
+
+        if (group.backend_ref.name, group.name.casefold()) in seen:
+            yield duplicate(f"{path}.name", group.name, "merge the two entries")
+        seen.add((group.backend_ref.name, group.name.casefold()))
+
+        for position, role in enumerate(group.roles):
+            yield from _check_text(f"{path}.roles[{position}]", role)
+            if role.lower() in cloud_wide:
+                why = f"role {role} reaches beyond this project. Use manager or member, or a backend's spec.groups"
+                yield forbidden(f"{path}.roles[{position}]", why)
+
+
+def _check_quotas(quotas: Quotas) -> Iterator[FieldError]:
+    for service, limits in quotas.by_service.items():
+        for key, limit in limits.items():
+            path = f"spec.quotas.{service}[{key}]"
+            if not is_known(service, key):
+                known = known_keys(service)
+                hint = did_you_mean(key, known.split(", "))
+                yield forbidden(
+                    path, f"is not a {service} quota{f'; {hint}' if hint else '.'} The known ones are {known}"
+                )
+            elif not -1 <= limit <= _MAX_LIMIT:
+                yield invalid(path, limit, f"must be from 0 to {_MAX_LIMIT}, or -1 for no limit")
+
+
+def _check_volume_types(spec: Spec) -> Iterator[FieldError]:
+    for index, name in enumerate(spec.volume_types or ()):
+        yield from _check_text(f"spec.volumeTypes[{index}]", name)
+
+
+ADMISSION: Final = Admission(KIND, default, validate, meets=_place)

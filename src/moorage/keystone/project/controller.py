@@ -1,0 +1,78 @@
+"""The KeystoneProject controller: its phases, watches and indices."""
+
+from collections.abc import Iterable
+from typing import Final
+
+from moorage.core import conditions
+from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of
+from moorage.core.pause import is_paused
+from moorage.keystone.backend.clients.keystone.deployed import usability
+from moorage.keystone.backend.settings.reference import external_id, keystone_id, keystone_key, keystone_type
+from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.keystone.types.external import KIND as EXTERNAL
+from moorage.keystone.types.project import FINALIZER, KIND
+from moorage.keystone.types.service import KIND as KEYSTONE
+from moorage.kube.resources import SECRETS
+from moorage.runtime.clusters.placement import Parent, Placement
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.spec import Caches, ControllerSpec, Watch, by_index, no_keys
+
+from .apply import apply
+from .cloud import reads_of
+from .decide import decide
+from .indices import BY_KEYSTONE, INDICES
+from .lookup import INVENTORY
+from .observe import observe
+from .report import report
+from .state import Plan, ProjectState
+
+
+def _keystone_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
+    """Ignore the many changes of a rollout, each of which would reconcile every project."""
+    return old is None or new is None or _availability(old) != _availability(new)
+
+
+def _availability(keystone: JsonObject) -> tuple[bool, ...]:
+    return usability(keystone)[0], conditions.is_ready(keystone), is_terminating(keystone), is_paused(keystone)
+
+
+def _affected_by_backend(old: JsonObject | None, new: JsonObject | None, caches: Caches) -> Iterable[Key]:
+    """Yield the projects whose report has changed, so that an edit of one project reconciles no other."""
+    backend = new or old or {}
+    before, after = (status_of(obj or {}).get("projects") or {} for obj in (old, new))
+    is_leaving = new is not None and is_terminating(new)
+    names = {name for name in before | after if is_leaving or before.get(name) != after.get(name)}
+    yield from (key_of(backend)._replace(name=name) for name in names)
+
+    if old is None or new is None or status_of(old).get("domainID") != status_of(new).get("domainID"):
+        projects = caches.list(KIND.resource, index=BY_KEYSTONE, value=keystone_id(backend))
+        yield from (key_of(project) for project in projects if not conditions.is_ready(project))
+
+
+def _forget_reads(ctx: ReconcileContext, project: JsonObject) -> None:
+    reads = reads_of(ctx, project)
+    reads.forget(INVENTORY)
+    reads.forget(key_of(project))
+
+
+CONTROLLER: Final[ControllerSpec[ProjectState, Plan]] = ControllerSpec(
+    name="keystoneproject",
+    kind=KIND,
+    finalizer=FINALIZER,
+    observe=observe,
+    decide=decide,
+    apply=apply,
+    report=report,
+    watches=(
+        Watch(KEYSTONE.resource, by_index(KIND.resource, BY_KEYSTONE, lambda obj: str(key_of(obj))), _keystone_changed),
+        Watch(EXTERNAL.resource, by_index(KIND.resource, BY_KEYSTONE, external_id), _keystone_changed),
+        Watch(BACKEND.resource, no_keys, keys_of_change=_affected_by_backend),
+        Watch(SECRETS, no_keys),
+    ),
+    indices=INDICES,
+    rounds=400,  # one for each volume type and quota, in each region
+    forget_reads=_forget_reads,
+    server=lambda project, _caches: keystone_id(project),
+    paused_with=lambda project, caches: [caches.get(keystone_type(project), keystone_key(project))],
+    placement=Placement(parent=Parent(KEYSTONE.resource, "keystoneRef"), left_behind="the project stays enabled"),
+)

@@ -1,0 +1,155 @@
+"""Choose the next step for a KeystoneProject.
+
+Each condition has its own rules, so that neither a service nor a backend delays the others.
+"""
+
+from typing import Final
+
+from moorage.core.outcome import Done, Failed, Outcome, Waiting
+from moorage.keystone.types.project import KeystoneProject
+from moorage.openstack.identity.projects import Project
+from moorage.runtime.rules import first_result
+from moorage.runtime.spec import Finalized
+
+from . import markers
+from .decide_deletion import deletion_step
+from .decide_services import POLL, declared_keys, joined, quota_step, type_step
+from .state import CreateProject, Plan, ProjectState, UpdateProject
+
+type RuleResult = Plan | Outcome | None
+
+HEALTHY_POLL: Final = 120.0
+RECORDING: Final = Waiting("Provisioning", "the quotas and volume types are about to be checked", after=0.0, keep=True)
+
+
+def decide(state: ProjectState) -> Plan | Outcome | Finalized:
+    if state.terminating:
+        return deletion_step(state)
+
+    results = [
+        result for result in (project_step(state), *service_steps(state), role_step(state)) if result is not None
+    ]
+    outcomes = [result for result in results if isinstance(result, Outcome)]
+    plan = next((result for result in results if not isinstance(result, Outcome)), None)
+    return plan or min(outcomes, key=_delay, default=Done(after=HEALTHY_POLL))
+
+
+def _delay(outcome: Outcome) -> float:
+    """A stalled project waits longest, and a failure is retried first."""
+    if isinstance(outcome, Waiting | Done):
+        return HEALTHY_POLL if outcome.after is None else outcome.after
+    return 0.0 if isinstance(outcome, Failed) else HEALTHY_POLL
+
+
+def attribute_changes(resource: KeystoneProject, project: Project) -> dict[str, object]:
+    """Return the attributes to write, other than the name. Only a written `enabled`, or a restored file, enables."""
+    spec = resource.spec
+    own_tag = markers.owner_tag(resource.key)
+    is_restored = markers.owner_tag_of(project) == own_tag and markers.was_enabled(project)
+    enabled = (project.enabled or is_restored) if spec.enabled is None else spec.enabled
+    tags = markers.unmarked_tags(project) + (() if resource.is_adopted else (own_tag,))
+
+    changes: dict[str, object] = {}
+    if enabled != project.enabled:
+        changes["enabled"] = enabled
+    if spec.description not in (None, project.description):
+        changes["description"] = spec.description
+    if set(tags) != set(project.tags):
+        changes["tags"] = list(tags)
+    return changes
+
+
+def keystone_responds(state: ProjectState) -> RuleResult:
+    if state.unknown is None:
+        return None
+    return Waiting(state.unknown.reason, state.unknown.message, after=POLL / 2, keep=state.unknown.pending)
+
+
+def last_write_worked(state: ProjectState) -> RuleResult:
+    return state.failure
+
+
+def project_is_ours(state: ProjectState) -> RuleResult:
+    return state.refusal
+
+
+def project_exists(state: ProjectState) -> RuleResult:
+    resource = state.resource
+    spec = resource.spec
+    if state.found is not None:
+        return None
+
+    if not state.domain_id:
+        why = f"domain {spec.domain_name!r} does not exist. Correct spec.domainName, or declare its backend"
+        return Waiting("DomainNotFound", why, after=POLL)
+    if resource.is_adopted:
+        why = f"{state.label} does not exist, and an adopted project is never created. Correct spec.name"
+        return Waiting("ProjectNotFound", why, after=POLL)
+
+    fields = {"name": resource.project_name, "domain_id": state.domain_id, "enabled": spec.enabled is not False}
+    description = {} if spec.description is None else {"description": spec.description}
+    return CreateProject(fields | description | {"tags": [markers.owner_tag(resource.key)]})
+
+
+def attributes_are_current(state: ProjectState) -> RuleResult:
+    assert state.found is not None
+    changes = attribute_changes(state.resource, state.found)
+    return UpdateProject(changes) if changes else None
+
+
+def name_is_current(state: ProjectState) -> RuleResult:
+    """Rename in a request of its own, so that a name that is taken delays no suspension."""
+    assert state.found is not None
+    name = state.resource.project_name
+    return None if state.found.name == name else UpdateProject({"name": name})
+
+
+def project_is_usable(state: ProjectState) -> RuleResult:
+    assert state.found is not None
+    if state.found.enabled or state.resource.spec.enabled is False:
+        return None
+
+    why = f"{state.label} is disabled. Set spec.enabled to true to enable it, or to false to keep it suspended"
+    return Waiting("ProjectDisabled", why, after=HEALTHY_POLL)
+
+
+PROJECT_RULES: Final = (
+    keystone_responds,
+    last_write_worked,
+    project_is_ours,
+    project_exists,
+    attributes_are_current,
+    name_is_current,
+    project_is_usable,
+)
+
+
+def project_step(state: ProjectState) -> RuleResult:
+    return first_result(PROJECT_RULES, state)
+
+
+def uses_services(resource: KeystoneProject) -> bool:
+    applied = resource.applied
+    return bool(declared_keys(resource) or resource.spec.volume_types or applied.quotas or applied.volume_types)
+
+
+def is_recorded(state: ProjectState) -> bool:
+    """Whether the status lists all that is about to be written, so that a removal after a crash still undoes it."""
+    resource = state.resource
+    applied = resource.applied
+    has_project = state.found is not None and state.found.id == resource.status.project_id
+    has_types = set(resource.spec.volume_types or ()) <= set(applied.volume_types or ())
+    return has_project and has_types and declared_keys(resource) <= set(applied.quotas or ())
+
+
+def service_steps(state: ProjectState) -> tuple[RuleResult, RuleResult]:
+    """Return the next steps for the quotas, and for the volume types."""
+    if state.services is not None:
+        return quota_step(state.resource, state.services), type_step(state.resource, state.services)
+
+    waiting = RECORDING if state.found and uses_services(state.resource) else None
+    return waiting, waiting
+
+
+def role_step(state: ProjectState) -> Waiting | None:
+    return joined(tuple(report.obstacle for report in state.roles if report.obstacle))

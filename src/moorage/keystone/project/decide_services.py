@@ -1,0 +1,120 @@
+"""Rules for QuotasReady and VolumeTypesReady. Each setting is applied without waiting for the others."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from moorage.core.listing import join_limited
+from moorage.core.outcome import Waiting
+from moorage.keystone.types.project import KeystoneProject, Quotas, Service
+
+from .state import Quota, Services, SetQuota, SetTypeAccess
+
+POLL: Final = 30.0
+"""Seconds between checks of something that is missing or failing."""
+UNLIMITED: Final = -1
+
+
+def declared_limits(resource: KeystoneProject) -> dict[Service, dict[str, int]]:
+    return (resource.spec.quotas or Quotas()).by_service
+
+
+def declared_keys(resource: KeystoneProject) -> set[str]:
+    return {f"{service}.{key}" for service, limits in declared_limits(resource).items() for key in limits}
+
+
+def removed_keys(resource: KeystoneProject, service: Service) -> list[str]:
+    removed = set(resource.applied.quotas or ()) - declared_keys(resource)
+    return sorted(name.removeprefix(f"{service}.") for name in removed if name.startswith(f"{service}."))
+
+
+def _targets(resource: KeystoneProject, quota: Quota) -> dict[str, int]:
+    """Return the desired limit of each key that the service knows."""
+    desired = {**quota.defaults, **declared_limits(resource)[quota.service]}
+    return {key: limit for key, limit in desired.items() if key in quota.limits}
+
+
+def _lowest_possible(quota: Quota, key: str, limit: int) -> int:
+    """The services refuse a limit below the current use. A limit at that use also lets nothing be added."""
+    return limit if limit == UNLIMITED else max(limit, quota.used.get(key, 0))
+
+
+def quota_step(resource: KeystoneProject, services: Services) -> SetQuota | Waiting | None:
+    for quota in services.quotas:
+        possible = {key: _lowest_possible(quota, key, limit) for key, limit in _targets(resource, quota).items()}
+        changes = {key: limit for key, limit in sorted(possible.items()) if quota.limits[key] != limit}
+        if changes and quota.service not in services.quota_faults:
+            return SetQuota(quota, changes)
+
+    obstacles = (*services.quota_faults.values(), *_unknown_keys(resource, services), *_below_use(resource, services))
+    return joined(obstacles)
+
+
+def _unknown_keys(resource: KeystoneProject, services: Services) -> Iterator[Waiting]:
+    for service, limits in declared_limits(resource).items():
+        known = {key for quota in services.quotas if quota.service == service for key in quota.limits}
+        if known and (unknown := sorted(limits.keys() - known)):
+            why = f"the {service} service has no quota {', '.join(unknown)}. It has {join_limited(sorted(known), 40)}"
+            yield Waiting("QuotaKeyUnknown", why, after=POLL)
+
+
+def _below_use(resource: KeystoneProject, services: Services) -> Iterator[Waiting]:
+    for quota in services.quotas:
+        for key, limit in sorted(_targets(resource, quota).items()):
+            if (used := _lowest_possible(quota, key, limit)) != limit:
+                why = (
+                    f"the project uses {used} {key} in {quota.endpoint}, which is above the limit of {limit}."
+                    " It can add none. Free some, or raise the limit"
+                )
+                yield Waiting("QuotaBelowUsage", why, after=POLL)
+
+
+def managed_keys(resource: KeystoneProject, services: Services | None) -> set[str]:
+    """Return the keys to record: the declared ones, and the removed ones that are not back at their defaults."""
+    keys = declared_keys(resource) | set(resource.applied.quotas or ())
+    if services is None:
+        return keys
+
+    for service in declared_limits(resource).keys() - services.quota_faults.keys():
+        quotas = [quota for quota in services.quotas if quota.service == service]
+        for key in removed_keys(resource, service):
+            if all(quota.limits.get(key) == quota.defaults.get(key, quota.limits.get(key)) for quota in quotas):
+                keys.discard(f"{service}.{key}")
+    return keys
+
+
+def type_step(resource: KeystoneProject, services: Services) -> SetTypeAccess | Waiting | None:
+    if services.type_fault:
+        return services.type_fault
+
+    declared = resource.spec.volume_types or ()
+    private = [item for item in services.types if not item.is_public]
+    unwanted = [item for item in private if item.has_access and item.name not in declared]
+    wanted = [item for item in private if not item.has_access and item.name in declared and not item.is_removed]
+    if changes := (*unwanted, *wanted):
+        return SetTypeAccess(changes[0])
+
+    usable = {item.name for item in services.types if not item.is_removed}
+    if missing := [repr(name) for name in declared if name not in usable]:
+        why = (
+            f"Cinder has no volume type {join_limited(missing, 5)}. Correct the name, or declare it on a CinderBackend"
+        )
+        return Waiting("VolumeTypeNotFound", why, after=POLL)
+    return None
+
+
+def managed_types(resource: KeystoneProject, services: Services | None) -> set[str]:
+    """Return the types to record: the declared ones, and the removed ones that the project can still use."""
+    recorded = set(resource.applied.volume_types or ())
+    if services is not None and services.type_fault is None:
+        recorded &= {item.name for item in services.types if item.has_access and not item.is_public}
+    return recorded | set(resource.spec.volume_types or ())
+
+
+def joined(obstacles: tuple[Waiting, ...]) -> Waiting | None:
+    """Report all obstacles at once, under the reason of the first."""
+    if not obstacles:
+        return None
+
+    first = obstacles[0]
+    message = join_limited([item.message for item in obstacles], 4, ". Also: ")
+    return Waiting(first.reason, message, after=first.after, keep=all(item.keep for item in obstacles))

@@ -1,0 +1,161 @@
+"""Read the state of a KeystoneProject. An idle one sends no request of its own to Keystone."""
+
+from dataclasses import replace
+from datetime import timedelta
+from typing import Final
+
+from moorage.core import conditions
+from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of
+from moorage.core.outcome import Waiting
+from moorage.core.reconcile_request import is_unacknowledged
+from moorage.keystone.backend.clients.caches import shared_cache
+from moorage.keystone.backend.settings.project_roles import WAITING_FOR_BACKEND, backends_of, roles_for
+from moorage.keystone.backend.settings.reference import NO_KEYSTONE, keystone_id, keystone_key, keystone_type
+from moorage.keystone.backend.settings.render_inputs import Fault
+from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.keystone.types.project import KIND, PROJECT_READY, KeystoneProject, Service
+from moorage.openstack.catalog import Endpoint
+from moorage.openstack.identity.errors import IdentityError
+from moorage.runtime.context import ReconcileContext
+
+from .cloud import FRESH_FOR, SHARED_FOR, AllReads, Cloud, cloud_of
+from .decide import attribute_changes, is_recorded, uses_services
+from .decide_deletion import deletes_project, retention_changes
+from .decide_services import POLL, declared_limits, removed_keys
+from .lookup import with_project
+from .services.contents import contents_of
+from .services.quotas import APIS, read_quota
+from .services.volume_types import read_types
+from .state import ProjectState, Quota, RoleReport, Services
+
+SERVICES_CHECKED_EVERY: Final = timedelta(minutes=5)
+"""The services have no list of all projects' quotas, so each check costs one request per project and service."""
+
+
+async def observe(ctx: ReconcileContext, key: Key, *, reads_services: bool = True) -> ProjectState | None:
+    obj = ctx.cache.get(KIND.resource, key)
+    if obj is None:
+        for reads in shared_cache(ctx, AllReads).values():
+            reads.forget(key)
+        return None
+
+    state = ProjectState(KIND.parse(obj), conditions.from_wire(status_of(obj).get("conditions")))
+    cloud = cloud_of(ctx, obj)
+    if isinstance(cloud, Fault):
+        return _with_roles(ctx, replace(state, unknown=cloud._replace(pending=cloud.reason != NO_KEYSTONE)), obj)
+
+    is_new = state.resource.status.observed_generation != state.resource.metadata.generation
+    is_edited = is_new or is_unacknowledged(obj)
+    if is_edited:
+        cloud.reads.forget(key)
+
+    try:
+        distrusts_list = is_edited and not ctx.is_command  # a command has only just read it
+        state = await with_project(replace(state, cloud=cloud), cloud, obj, is_edited=distrusts_list)
+        state = _with_roles(ctx, state, obj)
+        return await _with_other_services(state, cloud, is_edited=is_edited) if reads_services else state
+    except IdentityError as error:
+        if cloud.identity.is_rejected:  # the Keystone's status keeps that across a restart
+            ctx.enqueue(keystone_type(obj), keystone_key(obj))
+        return _with_roles(ctx, replace(state, unknown=Fault("IdentityAPIError", str(error), pending=True)), obj)
+
+
+def _with_roles(ctx: ReconcileContext, state: ProjectState, obj: JsonObject) -> ProjectState:
+    return replace(state, roles=tuple(_role_report(ctx, state, obj, name) for name in backends_of(obj)))
+
+
+def _role_report(ctx: ReconcileContext, state: ProjectState, project: JsonObject, name: str) -> RoleReport:
+    entries = roles_for(project, name)
+    backend = ctx.cache.get(BACKEND.resource, key_of(project)._replace(name=name))
+    has_entries = not state.terminating and any(
+        group.backend_ref.name == name for group in state.resource.spec.groups or ()
+    )
+
+    if backend is None or is_terminating(backend) or keystone_id(backend) != keystone_id(project):
+        why = f"{state.resource.spec.keystone_ref.label} has no backend {name}; check spec.groups[].backendRef"
+        return RoleReport(name, Waiting("BackendNotFound", why) if has_entries else None, has_entries)
+    if not entries.project_id and not has_entries:  # no role is granted before the ID is recorded
+        return RoleReport(name, None, has_entries)
+
+    report = (status_of(backend).get("projects") or {}).get(entries.name, {})
+    if report.get("revision") != entries.revision:
+        return RoleReport(name, Waiting(WAITING_FOR_BACKEND, f"backend {name} has yet to apply the roles"), has_entries)
+    return RoleReport(name, Waiting(report["reason"], report["message"]) if "reason" in report else None, has_entries)
+
+
+async def _with_other_services(state: ProjectState, cloud: Cloud, *, is_edited: bool) -> ProjectState:
+    resource = state.resource
+    project = state.found
+    if project is None:
+        return state
+
+    if state.terminating:
+        has_roles = any(report.obstacle for report in state.roles)
+        is_due = deletes_project(resource) and not has_roles and not retention_changes(state)
+        return replace(state, contents=await contents_of(cloud, resource, project.id)) if is_due else state
+
+    # A write to Keystone goes first, because a service may hang. One that has failed does not hold up the services.
+    stored = conditions.find(state.stored_conditions, PROJECT_READY)
+    has_failed = stored is not None and not stored.is_true and not is_edited
+    awaits_write = bool(attribute_changes(resource, project)) and not has_failed
+    if awaits_write or not is_recorded(state) or not uses_services(resource):
+        return state
+
+    ready = conditions.find(state.stored_conditions, "Ready")
+    is_settled = ready is not None and ready.is_true and not is_edited
+    services = await cloud.shared(
+        resource.key,
+        SERVICES_CHECKED_EVERY if is_settled else FRESH_FOR,
+        lambda: _read_services(cloud, resource, project.id, SHARED_FOR if is_settled else FRESH_FOR),
+    )
+    return replace(state, services=services)
+
+
+async def _read_services(cloud: Cloud, resource: KeystoneProject, project: str, max_age: timedelta) -> Services:
+    catalog = await cloud.endpoints(max_age)
+
+    quotas: list[Quota] = []
+    faults: dict[Service, Waiting] = {}
+    for service, limits in declared_limits(resource).items():
+        removed = removed_keys(resource, service)
+        endpoints = [item for item in catalog if item.type == APIS[service].type] if limits or removed else []
+        if limits and not endpoints:
+            faults[service] = _absent(service)
+
+        for endpoint in endpoints:
+            try:
+                quotas.append(await read_quota(cloud, service, endpoint, project, removed))
+            except IdentityError as error:
+                faults[service] = unavailable(endpoint, error)
+
+    services = Services(tuple(quotas), faults)
+    return await _with_types(services, cloud, resource, project, max_age)
+
+
+async def _with_types(
+    services: Services, cloud: Cloud, resource: KeystoneProject, project: str, max_age: timedelta
+) -> Services:
+    names = resource.applied.volume_types
+    if not names:
+        return services
+
+    endpoints = [item for item in await cloud.endpoints(max_age) if item.type == APIS["volume"].type]
+    if not endpoints and resource.spec.volume_types:
+        return replace(services, type_fault=_absent("volume"))
+
+    for endpoint in endpoints:
+        try:
+            services = replace(
+                services, types=(*services.types, *await read_types(cloud, endpoint, project, names, max_age))
+            )
+        except IdentityError as error:
+            return replace(services, type_fault=unavailable(endpoint, error))
+    return services
+
+
+def _absent(service: Service) -> Waiting:
+    return Waiting("ServiceNotInCatalog", f"Keystone's catalog has no {APIS[service].type} service", after=POLL / 3)
+
+
+def unavailable(endpoint: Endpoint, error: IdentityError) -> Waiting:
+    return Waiting("ServiceUnavailable", f"{endpoint} cannot be used: {error.why}", after=POLL / 2, keep=True)

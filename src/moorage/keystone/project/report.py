@@ -1,0 +1,158 @@
+"""Build a project's conditions, status fields and events."""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from moorage.core import conditions
+from moorage.core.conditions import Condition
+from moorage.core.health import Check, Result
+from moorage.core.meta import JsonObject
+from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
+from moorage.keystone.backend.settings.project_roles import UNDECIDED, WAITING_FOR_BACKEND
+from moorage.keystone.types.backend import READY, ROLES_READY
+from moorage.keystone.types.project import PROJECT_READY, QUOTAS_READY, VOLUME_TYPES_READY, Applied
+from moorage.runtime.clusters.placement import ABANDONED, UNAVAILABLE
+from moorage.runtime.spec import Event, Report
+
+from .decide import RECORDING, RuleResult, project_step, role_step, service_steps
+from .decide_deletion import DELETING, held_deletion
+from .decide_services import declared_keys, managed_keys, managed_types
+from .state import ProjectState
+
+_NO_PROJECT: Final = "ProjectNotReady"
+_OF_SERVICES: Final = (_NO_PROJECT, RECORDING.reason, "ServiceNotInCatalog", "ServiceUnavailable")
+_PROGRESS: Final = (
+    _NO_PROJECT,
+    RECORDING.reason,
+    WAITING_FOR_BACKEND,
+    "WaitingForProject",
+    *UNDECIDED,
+    "DomainNotFound",
+)
+"""Reasons that occur while a whole folder is applied, and therefore emit no warning."""
+
+REASONS: Final = {
+    PROJECT_READY: (
+        "ProjectProvisioned", "ProjectAdopted", *UNDECIDED, "DomainNotFound", "ProjectNotFound", "ProjectAlreadyExists",
+        "OwnedByAnotherResource", "ProjectProtected", "NameTaken", "ProjectDisabled", "WriteFailed",
+    ),
+    ROLES_READY: (
+        "RolesAssigned", _NO_PROJECT, "BackendNotFound", WAITING_FOR_BACKEND, "WaitingForProject", "GroupNotFound",
+        "GroupAmbiguous", "GroupNotMapped", "RoleNotFound", "RoleRefused", "TooManyAssignments",
+    ),
+    QUOTAS_READY: ("QuotasApplied", *_OF_SERVICES, "QuotaKeyUnknown", "QuotaBelowUsage", "QuotaNotApplied"),
+    VOLUME_TYPES_READY: ("VolumeTypesGranted", *_OF_SERVICES, "VolumeTypeNotFound"),
+    READY: ("AllReady", "NotAllReady", DELETING, UNAVAILABLE),
+}  # fmt: skip
+"""All reasons by condition type, for the generated reference."""
+
+_PROBLEMS: Final = tuple(
+    dict.fromkeys(
+        reason
+        for type_, (_, *reasons) in REASONS.items()
+        for reason in reasons
+        if type_ != READY and reason not in (*_PROGRESS, "ProjectAdopted", "ServiceNotInCatalog")
+    )
+)
+EVENTS: Final = (
+    "ProjectCreated", "ProjectUpdated", "ProjectReplaced", "ProjectRetained", "ProjectDeleted", "ProjectAbandoned",
+    "QuotaChanged", "VolumeTypeGranted", "VolumeTypeRevoked", *_PROBLEMS, UNAVAILABLE, ABANDONED,
+)  # fmt: skip
+"""All event reasons, for the generated reference."""
+
+
+def report(state: ProjectState, outcome: Outcome) -> Report:
+    if state.terminating:
+        return _deletion_report(state, outcome)
+
+    required = tuple(_conditions(state))
+    ready = conditions.aggregate(required, [item.type for item in required])
+    warnings = (Event("Warning", item.reason, item.message) for item in required if item.reason in _PROBLEMS)
+    return Report((*required, ready), _status(state), (*state.events, *warnings), checks=tuple(_checks(state)))
+
+
+def _conditions(state: ProjectState) -> Iterator[Condition]:
+    resource = state.resource
+    how = ("ProjectAdopted", "is adopted") if resource.is_adopted else ("ProjectProvisioned", "exists")
+    suspension = ", and is suspended" if resource.spec.enabled is False else ""
+    project = _condition(state, PROJECT_READY, project_step(state), how[0], f"{state.label} {how[1]}{suspension}")
+    yield project
+
+    # Without the project, the other conditions can only repeat that cause.
+    blocker = None
+    if state.found is None:
+        blocker = Waiting(_NO_PROJECT, f"{PROJECT_READY}: {project.reason}", keep=project.is_true)
+
+    if _backends(state):
+        roles = role_step(state) if project.is_true else blocker or role_step(state)
+        count = sum(len(group.roles) for group in resource.spec.groups or ())
+        yield _condition(state, ROLES_READY, roles, "RolesAssigned", f"{count} role assignments are applied")
+
+    quotas, types = service_steps(state)
+    if managed_keys(resource, state.services):
+        message = f"{len(declared_keys(resource))} limits are applied"
+        yield _condition(state, QUOTAS_READY, blocker or quotas, "QuotasApplied", message)
+    if managed_types(resource, state.services):
+        message = f"the project can use {len(resource.spec.volume_types or ())} volume types"
+        yield _condition(state, VOLUME_TYPES_READY, blocker or types, "VolumeTypesGranted", message)
+
+
+def _condition(state: ProjectState, type_: str, result: RuleResult, reason: str, message: str) -> Condition:
+    """A transient failure keeps what was found about the same generation, because it shows no loss."""
+    if result is None:
+        return conditions.true(type_, reason, message)
+    if not isinstance(result, Waiting | Stalled | Failed):
+        return conditions.false(type_, RECORDING.reason, "the reconcile ended before its last step")
+
+    stored = conditions.find(state.stored_conditions, type_)
+    is_current = stored is not None and not stored.predates(state.resource.metadata.generation)
+    is_transient = isinstance(result, Waiting) and result.keep
+    if stored and is_current and is_transient and (stored.is_true or result is RECORDING):
+        return stored
+    return conditions.false(type_, result.reason, result.message)
+
+
+def _backends(state: ProjectState) -> list[str]:
+    return [report.backend for report in state.roles if report.has_entries or report.obstacle]
+
+
+def _status(state: ProjectState) -> JsonObject:
+    resource = state.resource
+    applied = Applied(
+        groups=resource.spec.groups,
+        backends=tuple(_backends(state)) or None,
+        quotas=tuple(sorted(managed_keys(resource, state.services))) or None,
+        volume_types=tuple(sorted(managed_types(resource, state.services))) or None,
+    )
+
+    status: JsonObject = {"applied": applied.to_wire() or None}
+    if state.found is not None:
+        return status | {"projectID": state.found.id, "adopted": resource.is_adopted or None}
+    if state.refusal is not None:
+        return {"applied": None, "projectID": None, "adopted": None}
+    return status if resource.status.project_id else {"applied": None}
+
+
+def _checks(state: ProjectState) -> Iterator[Check]:
+    result = project_step(state)
+    if isinstance(result, Waiting) and state.unknown is not None:
+        yield Check("Project", Result.UNTESTABLE, result.reason, result.message)
+    elif state.found is None:
+        return
+    elif state.found.enabled:
+        yield Check("Project", Result.PASSED, "ProjectEnabled", "Keystone has the project, and it is enabled")
+    elif state.resource.spec.enabled is False:
+        yield Check("Project", Result.UNTESTABLE, "ProjectSuspended", "spec.enabled is false, so nobody can log in")
+    else:
+        yield Check("Project", Result.FAILED, "ProjectDisabled", "the project is disabled, so nobody can log in")
+
+    for name, step in zip(("Quotas", "VolumeTypes"), service_steps(state), strict=True):
+        if isinstance(step, Waiting) and step.keep and step is not RECORDING:
+            yield Check(name, Result.UNTESTABLE, step.reason, step.message)
+
+
+def _deletion_report(state: ProjectState, outcome: Outcome) -> Report:
+    message = "deletion is under way" if isinstance(outcome, Done) else outcome.message
+    kept: Sequence[Condition] = [item for item in state.stored_conditions if item.type != READY]
+    ready = conditions.false(READY, DELETING, message)
+    return Report((*kept, ready), events=state.events, checks=(), held=held_deletion(state))

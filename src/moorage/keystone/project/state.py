@@ -1,0 +1,132 @@
+"""The observed state of a KeystoneProject, and the plans that change it."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, NamedTuple
+
+from moorage.core.conditions import Condition
+from moorage.core.outcome import Failed, Stalled, Waiting
+from moorage.keystone.backend.settings.render_inputs import Fault
+from moorage.keystone.types.project import KeystoneProject, Service
+from moorage.openstack.identity.projects import Project
+from moorage.runtime.spec import Event
+
+if TYPE_CHECKING:
+    from moorage.openstack.catalog import Endpoint
+
+    from .cloud import Cloud
+
+
+@dataclass(frozen=True, slots=True)
+class Quota:
+    """A project's limits in one service of one region. `defaults` has only the keys that are to be reset."""
+
+    service: Service
+    endpoint: Endpoint
+    limits: Mapping[str, int]
+    used: Mapping[str, int]
+    defaults: Mapping[str, int]
+
+
+@dataclass(frozen=True, slots=True)
+class TypeAccess:
+    """A volume type in one region. A removed one is closed to new volumes, and awaits its deletion."""
+
+    endpoint: Endpoint
+    name: str
+    id: str
+    is_public: bool
+    is_removed: bool
+    has_access: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Services:
+    """What the other services have for a project. A failed request concerns only its own service."""
+
+    quotas: tuple[Quota, ...] = ()
+    quota_faults: Mapping[Service, Waiting] = field(default_factory=dict)
+    types: tuple[TypeAccess, ...] = ()
+    type_fault: Waiting | None = None
+
+
+class Contents(NamedTuple):
+    """What keeps a project from being deleted: descriptions of its data, and of the services that may have more."""
+
+    data: tuple[str, ...] = ()
+    uninspected: tuple[str, ...] = ()
+
+
+class RoleReport(NamedTuple):
+    """Why one backend has not put the project's entries into effect, or None if it has."""
+
+    backend: str
+    obstacle: Waiting | None
+    has_entries: bool
+
+
+@dataclass(frozen=True, slots=True)
+class CreateProject:
+    fields: Mapping[str, object]
+
+
+@dataclass(frozen=True, slots=True)
+class UpdateProject:
+    changes: Mapping[str, object]
+
+
+@dataclass(frozen=True, slots=True)
+class DeleteProject:
+    pass
+
+
+@dataclass(frozen=True, slots=True)
+class SetQuota:
+    quota: Quota
+    limits: Mapping[str, int]
+
+
+@dataclass(frozen=True, slots=True)
+class SetTypeAccess:
+    """Give the project access if it has none, and remove it otherwise."""
+
+    access: TypeAccess
+
+
+type Plan = CreateProject | UpdateProject | DeleteProject | SetQuota | SetTypeAccess
+
+
+@dataclass(frozen=True)
+class ProjectState:
+    """What one reconcile knows.
+
+    Args:
+        unknown: why Keystone was not asked, or did not respond.
+        found: the project that this resource owns or may adopt.
+        refusal: why the project with the declared name is not this resource's.
+        services: None unless they were read, which waits until Keystone has the project as declared.
+        contents: None unless the project is ready to be deleted.
+        failure: the result of a failed write to Keystone.
+    """
+
+    resource: KeystoneProject
+    stored_conditions: tuple[Condition, ...] = ()
+    cloud: Cloud | None = field(default=None, repr=False, compare=False)
+    unknown: Fault | None = None
+    domain_id: str = ""
+    found: Project | None = None
+    refusal: Stalled | Waiting | None = None
+    roles: tuple[RoleReport, ...] = ()
+    services: Services | None = None
+    contents: Contents | None = None
+    failure: Failed | Waiting | None = None
+    events: tuple[Event, ...] = ()
+
+    @property
+    def terminating(self) -> bool:
+        return bool(self.resource.metadata.deletion_timestamp)
+
+    @property
+    def label(self) -> str:
+        name = self.found.name if self.found else self.resource.project_name
+        return f"project {name!r} of domain {self.resource.spec.domain_name!r}"

@@ -1,0 +1,186 @@
+"""The KeystoneProject resource. Its CRD and reference are generated from these models."""
+
+from typing import Final, Literal
+
+from moorage.schema.kind import Kind
+from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
+from moorage.schema.rule import Column, Rule
+from moorage.schema.status import (
+    HEALTH_COLUMN,
+    HealthStatus,
+    HeldChangeStatus,
+    health_field,
+    held_change_field,
+    last_handled_field,
+)
+
+from .backend import GROUP, VERSION, KeystoneRef
+
+FINALIZER: Final = f"{GROUP}/project"
+PROJECT_READY: Final = "ProjectReady"
+QUOTAS_READY: Final = "QuotasReady"
+VOLUME_TYPES_READY: Final = "VolumeTypesReady"
+MAX_NAME_LENGTH: Final = 64
+MAX_GROUPS: Final = 100
+MAX_ROLES: Final = 16
+MAX_VOLUME_TYPES: Final = 100
+
+Service = Literal["volume", "compute", "network"]
+
+
+class BackendRef(Model):
+    """A KeystoneIdentityBackend in the same namespace."""
+
+    name: str = field(
+        doc="Name of the backend. It need not exist yet.", min_length=1, max_length=253, example="university"
+    )
+
+
+class ProjectGroup(Model):
+    """A group of an identity backend, and its roles on this project."""
+
+    backend_ref: BackendRef = field(doc="The backend that has the group. It must belong to the same Keystone.")
+    name: str = field(
+        doc="Name of the group. An OIDC or SAML backend creates it if one of its mapping rules can lead to it.",
+        min_length=1,
+        max_length=128,
+        example="optics",
+    )
+    roles: tuple[str, ...] = field(
+        (),
+        doc="Roles of the group's members. Cloud-wide roles, such as admin and service, are refused.",
+        max_items=MAX_ROLES,
+        list_type="set",
+        default_in_schema=False,
+        example=["member"],
+    )
+
+
+class Quotas(Model):
+    """Limits by service. Only listed keys are managed, a removed key returns to the default, and -1 is unlimited."""
+
+    volume: dict[str, int] | None = field(
+        None,
+        doc="Cinder's limits, such as gigabytes, volumes, or gigabytes_TYPE for one volume type.",
+        max_properties=320,
+        example={"gigabytes": 500},
+    )
+    compute: dict[str, int] | None = field(
+        None, doc="Nova's limits, such as cores, instances, or ram in MiB.", max_properties=32, example={"cores": 64}
+    )
+    network: dict[str, int] | None = field(
+        None, doc="Neutron's limits, such as floatingip or router.", max_properties=64, example={"floatingip": 2}
+    )
+
+    @property
+    def by_service(self) -> dict[Service, dict[str, int]]:
+        return {"volume": self.volume or {}, "compute": self.compute or {}, "network": self.network or {}}
+
+
+class Spec(Model):
+    """One project, with its members, quotas and volume types."""
+
+    keystone_ref: KeystoneRef = field(doc="The Keystone that has the project. Immutable; it need not exist yet.")
+    domain_name: str = field(
+        doc="Name of the project's domain. Immutable; it need not exist yet.",
+        min_length=1,
+        max_length=64,
+        example="university",
+        rules=(Rule("self == oldSelf", "domainName is immutable, because Keystone cannot move a project"),),
+    )
+    name: str | None = field(
+        None,
+        doc="Name of the project; metadata.name when unset. An edit renames the project, and keeps its ID.",
+        min_length=1,
+        max_length=MAX_NAME_LENGTH,
+    )
+    description: str | None = field(None, doc="Description of the project; unmanaged when unset.", max_length=1024)
+    mode: Literal["Manage", "Adopt"] = field(
+        "Manage",
+        doc="Manage creates the project. Adopt takes over an existing one, which the deletion of this resource then"
+        " leaves enabled.",
+    )
+    enabled: bool | None = field(
+        None,
+        doc="False suspends the team, and true undoes that. When unset, a new project is enabled, and a disabled one"
+        " stays disabled.",
+    )
+    deletion_policy: Literal["Retain", "Delete"] = field(
+        "Retain",
+        doc="What happens to a created project when this resource is deleted. Its declared roles always end. Retain"
+        " disables and keeps it. Delete also deletes it, once it is empty.",
+    )
+    groups: tuple[ProjectGroup, ...] | None = field(
+        None, doc="The groups that have roles on this project.", max_items=MAX_GROUPS, list_type="atomic"
+    )
+    quotas: Quotas | None = field(None, doc="The project's limits, which apply in every region.")
+    volume_types: tuple[str, ...] | None = field(
+        None,
+        doc="Names of the private volume types that the project may use. It keeps its volumes of a removed type.",
+        max_items=MAX_VOLUME_TYPES,
+        list_type="set",
+    )
+
+
+class Applied(Model):
+    """Settings that may be in effect. Each is recorded before it is written, and dropped once it is undone."""
+
+    groups: tuple[ProjectGroup, ...] | None = field(
+        None, doc="The groups at the last reconcile. They stay while the resource is paused.", list_type="atomic"
+    )
+    backends: tuple[str, ...] | None = field(None, doc="The backends that may have granted roles.", list_type="atomic")
+    quotas: tuple[str, ...] | None = field(None, doc="The managed limits, as SERVICE.KEY.", list_type="atomic")
+    volume_types: tuple[str, ...] | None = field(None, doc="The managed volume types.", list_type="atomic")
+
+
+class Status(Model):
+    """Observed state of the project."""
+
+    conditions: tuple[StoredCondition, ...] = conditions_field()
+    health: HealthStatus | None = health_field()
+    last_handled_reconcile_at: str | None = last_handled_field()
+    held_change: HeldChangeStatus | None = held_change_field()
+    observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")
+    project_id: str | None = field(None, alias="projectID", doc="Id of the project that was created or adopted.")
+    adopted: bool | None = field(None, doc="Whether the project was adopted. It then stays so in mode Manage.")
+    applied: Applied | None = field(None, doc="The settings that a removal must undo.")
+
+
+class KeystoneProject(Resource):
+    """One project of a Keystone."""
+
+    spec: Spec = field(doc="Desired state.")
+    status: Status = field(Status(), doc="Observed state.", default_in_schema=False)
+
+    @property
+    def project_name(self) -> str:
+        return self.spec.name or self.metadata.name
+
+    @property
+    def is_adopted(self) -> bool:
+        return self.spec.mode == "Adopt" or bool(self.status.adopted)
+
+    @property
+    def applied(self) -> Applied:
+        return self.status.applied or Applied()
+
+
+KIND: Final = Kind(
+    group=GROUP,
+    version=VERSION,
+    kind="KeystoneProject",
+    plural="keystoneprojects",
+    short_names=("osproject",),
+    model=KeystoneProject,
+    doc="KeystoneProject is one team's project, with the roles of its groups, its quotas and its volume types.",
+    categories=("moorage",),
+    columns=(
+        Column("Ready", "string", ".status.conditions[?(@.type=='Ready')].status"),
+        Column("Domain", "string", ".spec.domainName"),
+        Column("Keystone", "string", ".spec.keystoneRef.name"),
+        Column("Reason", "string", ".status.conditions[?(@.status=='False')].reason"),
+        HEALTH_COLUMN,
+        Column("Age", "date", ".metadata.creationTimestamp"),
+        Column("ID", "string", ".status.projectID", priority=1),
+    ),
+)

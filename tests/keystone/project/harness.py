@@ -1,0 +1,101 @@
+"""A cloud with a directory backend, Cinder, Nova and Neutron, for the tests of projects."""
+
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+
+from tests.fakes.keystone.services import DEFAULTS
+from tests.keystone import roles
+from tests.keystone.clouds import Cloud
+from tests.keystone.external.harness import NAMESPACE
+
+from moorage.app.resources.status import state_of
+from moorage.core.edits import FORCE_ROLLOUT
+from moorage.keystone.types.project import KIND
+
+PROJECTS = KIND.resource
+MEMBER = ("staff", "member", "optics")
+
+
+def entry(group="staff", *roles, backend="corp"):
+    return {"backendRef": {"name": backend}, "name": group, "roles": list(roles or ["member"])}
+
+
+def manifest(reference, name="optics", /, **spec):
+    spec = {"keystoneRef": reference, "domainName": "corp", "groups": [entry()]} | spec
+    metadata = {"name": name, "namespace": NAMESPACE}
+    written = {field: value for field, value in spec.items() if value is not None}
+    return {"apiVersion": PROJECTS.api_version, "kind": KIND.kind, "metadata": metadata, "spec": written}
+
+
+def add_services(cloud):
+    cloud.openstack.registered = set(DEFAULTS)
+    cloud.openstack.add_type("nvme")
+    cloud.openstack.add_type("standard", is_public=True)
+
+
+@dataclass
+class Teams:
+    env: Cloud
+
+    @property
+    def keystone(self):
+        return self.env.cloud.federated
+
+    @property
+    def openstack(self):
+        return self.env.cloud.openstack
+
+    async def declare(self, name="optics", /, **spec):
+        await self.env.client.apply(PROJECTS, manifest(self.env.reference, name, **spec))
+
+    async def apply(self, name="optics", /, **spec):
+        await self.declare(name, **spec)
+        await self.env.settle()
+
+    async def delete(self, name="optics"):
+        await self.env.delete(name, PROJECTS)
+        await self.env.settle()
+
+    async def force(self, name="optics"):
+        revision = (await self.stored(name))["status"]["heldChange"]["revision"]
+        await self.env.edit(name, PROJECTS, annotations={FORCE_ROLLOUT: revision})
+        await self.env.settle()
+
+    async def stored(self, name="optics"):
+        return await self.env.get(name, PROJECTS)
+
+    async def reason(self, name="optics"):
+        """The cause that `moorage status` shows."""
+        return state_of(await self.stored(name)).reason
+
+    async def message(self, name="optics"):
+        return state_of(await self.stored(name)).message
+
+    async def backend_is_ready(self, name="corp"):
+        state = state_of(await self.env.get(name))
+        return state.ready and state.held is None
+
+    def project(self, name="optics"):
+        return next((item for item in self.keystone.projects.values() if item["name"] == name), None)
+
+    def add_project(self, name, **fields):
+        """Create a project by hand, and return its ID."""
+        id = self.keystone.project(name, self.env.cloud.domain_id("corp"))
+        self.keystone.projects[id] |= fields
+        return id
+
+    def granted(self):
+        return self.keystone.granted()
+
+    def limit(self, service, key, name="optics"):
+        return self.openstack.limit(service, self.project(name)["id"], key)
+
+
+@asynccontextmanager
+async def opened(folder, kind="API", *, attaches=True):
+    async with roles.opened(folder, kind) as env:
+        add_services(env.cloud)
+        if attaches:
+            await env.attach_groups("corp", None)
+            await env.settle()
+        yield Teams(env)

@@ -1,0 +1,78 @@
+"""The rules that `lint` and the API server apply to a KeystoneProject."""
+
+import pytest
+import yaml
+from tests.keystone.project.harness import entry, manifest
+
+from moorage.app.offline.lint import lint_manifests
+from moorage.app.starters import starter_file
+from moorage.runtime.manifests.files import Manifest
+
+KEYSTONE = {"name": "keystone"}
+
+
+def errors(*objects, stored=()):
+    given = [Manifest("teams.yaml", number, obj) for number, obj in enumerate(objects)]
+    return {item.path: item.message for item in lint_manifests(given, stored).findings if item.severity == "error"}
+
+
+@pytest.mark.parametrize(
+    ("spec", "path"),
+    [
+        ({"name": "admin"}, "spec.name"),
+        ({"name": "Service", "mode": "Adopt"}, "spec.name"),
+        ({"name": "optics "}, "spec.name"),
+        ({"name": "optics\N{ROCKET}"}, "spec.name"),
+        ({"groups": [entry("staff", "member", "Admin")]}, "spec.groups[0].roles[1]"),
+        ({"groups": [entry("staff", "service")]}, "spec.groups[0].roles[0]"),
+        ({"groups": [entry("staff", "ResellerAdmin")]}, "spec.groups[0].roles[0]"),
+        ({"groups": [entry("staff"), entry("Staff", "reader")]}, "spec.groups[1].name"),
+        ({"groups": [entry("staff\x00")]}, "spec.groups[0].name"),
+        ({"mode": "Adopt", "deletionPolicy": "Delete"}, "spec.deletionPolicy"),
+        ({"quotas": {"network": {"floating_ips": 2}}}, "spec.quotas.network[floating_ips]"),
+        ({"quotas": {"compute": {"gigabytes_nvme": 2}}}, "spec.quotas.compute[gigabytes_nvme]"),
+        ({"quotas": {"compute": {"cores": -2}}}, "spec.quotas.compute[cores]"),
+        ({"volumeTypes": [""]}, "spec.volumeTypes[0]"),
+    ],
+)
+def test_refusal_names_the_field(spec, path):
+    assert list(errors(manifest(KEYSTONE, **spec))) == [path]
+
+
+def test_unknown_quota_is_refused_with_the_known_ones():
+    (message,) = errors(manifest(KEYSTONE, quotas={"compute": {"core": 1}})).values()
+
+    assert all(key in message for key in ("cores", "instances", "ram"))
+
+
+def test_resource_name_must_fit_a_project():
+    assert list(errors(manifest(KEYSTONE, "admin"))) == ["metadata.name"]
+    assert list(errors(manifest(KEYSTONE, "a" * 65))) == ["spec.name"]
+    assert errors(manifest(KEYSTONE, "a" * 65, name="Short name")) == {}
+
+
+def test_one_project_has_one_file():
+    assert list(errors(manifest(KEYSTONE), manifest(KEYSTONE, "second", name="Optics"))) == ["spec.name"]
+    assert errors(manifest(KEYSTONE), manifest(KEYSTONE, "second", name="optics", domainName="other")) == {}
+
+
+def test_project_cannot_move():
+    assert list(errors(manifest(KEYSTONE, domainName="other"), stored=[manifest(KEYSTONE)])) == ["spec.domainName"]
+
+
+def test_starter_uses_the_folders_keystone_and_backend(tmp_path):
+    for kind, name in (("externalkeystone", "cloud"), ("ldap", "university")):
+        file, text = starter_file(kind, name, None, tmp_path)
+        (tmp_path / file).write_text(text)
+
+    file, text = starter_file("project", "optics", None, tmp_path)
+
+    assert file == "project-optics.yaml"
+    assert (
+        yaml.safe_load(text)["spec"]
+        == manifest(
+            {"kind": "ExternalKeystone", "name": "cloud"},
+            domainName="university",
+            groups=[entry("optics", backend="university")],
+        )["spec"]
+    )

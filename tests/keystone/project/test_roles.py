@@ -1,0 +1,157 @@
+"""The backend grants and revokes a project's roles, and a broken project harms nothing else."""
+
+import pytest
+from tests.keystone.project.harness import MEMBER, entry
+from tests.keystone.roles import declare
+
+from moorage.core.edits import held_change_of
+from moorage.keystone.backend.reconcile.roles import project_entries
+
+OTHER = ("ops", "member", "other")
+
+
+async def test_removed_entry_is_revoked_before_the_project_is_ready(teams):
+    await teams.apply(groups=[entry(), entry("ops", "reader")])
+    teams.env.cloud.fail("DELETE ", 403, times=-1)
+
+    await teams.apply()
+    assert await teams.reason() == "WaitingForBackend"
+
+    teams.env.cloud.failures.clear()
+    await teams.apply(groups=None)
+    assert teams.granted() == set()
+    assert await teams.reason() == "AllReady"
+
+
+@pytest.mark.parametrize(
+    ("broken", "reason"),
+    [
+        (entry("nobody"), "GroupNotFound"),
+        (entry("staff", "wizard"), "RoleNotFound"),
+        (entry("staff", "superuser"), "RoleRefused"),
+        (entry("staff", "admin"), "RoleRefused"),
+        (entry("twins"), "GroupAmbiguous"),
+        (entry(backend="missing"), "BackendNotFound"),
+    ],
+)
+async def test_broken_entry_harms_no_other_entry_project_or_backend(teams, broken, reason):
+    teams.keystone.implications[teams.keystone.role("superuser")] = [teams.keystone.role("admin")]
+    teams.env.cloud.directory_groups |= {"3": "twins", "4": "twins"}
+    await teams.declare("other", groups=[entry("ops")])
+
+    await teams.apply(groups=[broken, entry("ops", "reader")])
+
+    assert await teams.reason() == reason
+    assert teams.granted() == {OTHER, ("ops", "reader", "optics")}
+    assert await teams.reason("other") == "AllReady"
+    assert await teams.backend_is_ready()
+
+
+async def test_role_that_comes_to_imply_admin_is_revoked(teams):
+    role = teams.keystone.role("lead")
+    await teams.apply(groups=[entry("staff", "lead", "member")])
+
+    teams.keystone.implications[role] = [teams.keystone.role("service")]
+    await teams.env.settle()
+
+    assert teams.granted() == {MEMBER}
+
+
+@pytest.mark.parametrize("typo", [entry("staf"), entry("staff", "membre")])
+async def test_typo_keeps_the_old_access_until_its_entry_is_removed(teams, typo):
+    await teams.apply(groups=[entry(), entry("ops", "reader")])
+
+    await teams.apply(groups=[typo])
+    await teams.env.settle()
+    assert teams.granted() == {MEMBER}
+    assert "the old access remains" in await teams.message()
+    assert await teams.backend_is_ready()
+
+    await teams.apply(groups=[])
+    assert teams.granted() == set()
+
+
+async def test_earlier_typo_delays_no_removal(teams):
+    await teams.apply(groups=[entry(), entry("staf")])
+
+    await teams.apply(groups=[entry("staf")])
+
+    assert teams.granted() == set()
+
+
+async def test_typo_delays_no_removal_in_another_project(teams):
+    await teams.apply("other")
+    await teams.apply(groups=None)
+
+    await teams.declare("other", groups=None)
+    await teams.apply(groups=[entry("staf")])
+
+    assert teams.granted() == set()
+
+
+async def test_role_moves_from_the_backend_to_a_new_file_without_a_gap(teams):
+    teams.add_project("optics")
+    await declare(teams.env, {"name": "staff", "roleAssignments": [{"role": "member", "project": {"name": "optics"}}]})
+    teams.env.cloud.requests.clear()
+
+    await teams.declare(mode="Adopt")
+    await declare(teams.env)
+
+    assert teams.env.cloud.writes() == []
+    assert await teams.reason() == "AllReady"
+
+    await teams.delete()
+    assert teams.granted() == set()
+
+
+async def test_backend_that_owns_all_roles_keeps_those_of_its_projects(teams):
+    await teams.apply()
+
+    await declare(teams.env, roleOwnership="All")
+
+    assert teams.granted() == {MEMBER}
+    assert await teams.backend_is_ready()
+
+
+async def test_ldap_edit_that_hides_a_projects_group_is_held(teams):
+    await teams.apply(groups=[entry(), entry("ops")])
+
+    await teams.env.edit(ldap={"groups": {"filter": "(!(cn=staff))"}})
+    await teams.env.settle()
+
+    assert held_change_of(await teams.env.get()) is not None
+
+    await teams.apply(groups=[entry()])
+    assert teams.granted() == {MEMBER}, "a removal does not wait for the hold"
+
+
+async def test_full_backend_refuses_only_new_entries(teams, monkeypatch):
+    monkeypatch.setattr(project_entries, "MAX_ASSIGNMENTS", 1)
+    await teams.apply("other", groups=[entry("ops")])
+
+    await teams.apply()
+
+    assert await teams.reason() == "TooManyAssignments"
+    assert teams.granted() == {OTHER}
+
+
+def rules(**groups_claim):
+    remote = [{"type": "OIDC-sub"}, {"type": "OIDC-groups", **groups_claim}]
+    return [{"remote": remote, "local": [{"user": {"name": "{0}"}}, {"groups": "{1}", "domain": {"name": "acme"}}]}]
+
+
+@pytest.mark.parametrize(
+    ("claim", "reason"),
+    [({}, "AllReady"), ({"whitelist": ["guests"]}, "AllReady"), ({"whitelist": ["others"]}, "GroupNotMapped")],
+)
+async def test_sign_on_backend_creates_a_group_that_its_rules_can_reach(teams, claim, reason):
+    await teams.env.add_oidc(mappings=rules(**claim), groups=None)
+
+    await teams.apply(groups=[entry("guests", backend="acme")])
+
+    assert await teams.reason() == reason
+    assert teams.granted() == ({("guests", "member", "optics")} if reason == "AllReady" else set())
+
+    await teams.delete()
+    assert teams.granted() == set()
+    assert await teams.stored() is None
