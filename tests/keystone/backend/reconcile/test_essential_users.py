@@ -1,10 +1,9 @@
 """Reading a directory's disabled flag is held back only if it would stop a service account or the last administrator."""
 
-from types import SimpleNamespace
-
 import pytest
 
 from moorage.keystone.backend.reconcile.roles.protection import essential_users
+from moorage.openstack.identity.access import Access
 from moorage.openstack.identity.errors import Forbidden, ServerFailed
 
 SYSTEM = {"system": {"all": True}}
@@ -27,7 +26,8 @@ class Keystone:
     def __init__(self, *assignments, is_readable=True):
         self.assignments = assignments
         self.is_readable = is_readable
-        self.access = SimpleNamespace(assignments=self._assignments, roles=self._roles, find=self._find)
+        self.access = Access(self)
+        vars(self.access).update(assignments=self._assignments, roles=self._roles, find=self._find)
 
     async def _assignments(self):
         if not self.is_readable:

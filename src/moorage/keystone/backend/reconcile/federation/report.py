@@ -226,7 +226,9 @@ def _objects_message(state: FederationState) -> str:
 
 def _mappings_message(state: FederationState) -> str:
     desired = state.desired_objects
-    counts = f"{len(desired.rules)} rules, {len(desired.groups)} groups, {len(state.roles.resolved)} role assignments"
+    counts = (
+        f"{len(desired.rules)} rules, {len(desired.groups)} groups, {len(state.requested_assignments)} role assignments"
+    )
     return f"{counts} are applied{roles_note(state)}"
 
 
