@@ -27,6 +27,8 @@ class Services:
     types: dict = field(default_factory=dict)
     access: set = field(default_factory=set)
     """Pairs of a type's name, which is also its ID, and a project's ID."""
+    other_regions: list = field(default_factory=list)
+    """Further endpoints of the catalog."""
 
     def routes(self):
         volume = "/{type:block-storage}/v3/{own}"
@@ -64,7 +66,7 @@ class Services:
         addresses = {type_: f"http://{request.host}{_PATHS.get(type_, '/other')}" for type_ in self.registered}
         common = {"interface": "public", "region_id": "RegionOne"}
         listed = [{"id": type_, "service_id": type_, "url": url, **common} for type_, url in addresses.items()]
-        return web.json_response({"endpoints": listed})
+        return web.json_response({"endpoints": [*listed, *self.other_regions]})
 
     async def _quota(self, request):
         type_, project = request.match_info["type"], request.match_info["id"]

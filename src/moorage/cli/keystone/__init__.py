@@ -2,7 +2,16 @@
 
 import click
 
-from moorage.cli.keystone import audit, credentials, explain_login, import_, manage, offboard, saml_metadata
+from moorage.cli.keystone import (
+    audit,
+    credentials,
+    explain_login,
+    import_,
+    import_projects,
+    manage,
+    offboard,
+    saml_metadata,
+)
 
 
 @click.group("keystone", no_args_is_help=True)
@@ -17,6 +26,7 @@ command.add_command(audit.command)
 command.add_command(credentials.command)
 command.add_command(explain_login.command)
 command.add_command(import_.command)
+command.add_command(import_projects.command)
 command.add_command(manage.command)
 command.add_command(offboard.command)
 command.add_command(saml_metadata.command)

@@ -32,7 +32,7 @@ def projects_of(cache: Caches, obj: JsonObject, backend: KeystoneIdentityBackend
     entries = tuple(roles_for(project, name) for project in sorted(stored, key=key_of))
     bound = [item for project in entries if project.project_id for item in project.assignments]
 
-    why_unusable = _group_check(backend)
+    why_unusable = group_check(backend)
     refused = {item: obstacle for item in bound if (obstacle := why_unusable(item.group))}
     refused |= _beyond_capacity(backend, [item for item in bound if item not in refused])
     return Projects(entries, refused, tuple(item for item in bound if item not in refused))
@@ -49,7 +49,8 @@ def edited_groups(state: BackendState) -> set[str]:
     return {assignment.group for project in edited_projects(state) for assignment in project.assignments}
 
 
-def _group_check(backend: KeystoneIdentityBackend) -> Callable[[str], Obstacle | None]:
+def group_check(backend: KeystoneIdentityBackend) -> Callable[[str], Obstacle | None]:
+    """Return a function that explains why a project cannot name a group of this backend, or returns None."""
     spec = backend.spec
     label = f"backend {backend.metadata.name}"
     if spec.ldap is not None:

@@ -1,0 +1,1 @@
+"""Write a KeystoneProject for each ordinary project of a cloud in use."""

@@ -1,0 +1,103 @@
+"""Read a cloud's ordinary projects, with the controller's own readers and the credentials of clouds.yaml."""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime
+
+from openstack.config.cloud_region import CloudRegion
+
+from moorage.app.plan.overlay import Overlay
+from moorage.app.plan.store import Store
+from moorage.app.state.cloud import Cloud as Reader
+from moorage.core.errors import InputError
+from moorage.core.secret import SecretText
+from moorage.http.sessions import Sessions
+from moorage.keystone.importing.projects import Draft, add_quotas, add_roles, add_volume_types, why_not_ordinary
+from moorage.keystone.project.cloud import SHARED_FOR, Cloud, Reads
+from moorage.keystone.project.lookup import protected_projects
+from moorage.keystone.project.services.quotas import APIS
+from moorage.keystone.types.external import KIND as EXTERNAL
+from moorage.openstack.identity.client import Identity, IdentityError, Login, Tokens
+from moorage.runtime.context import ReconcileContext
+
+from .folder import Folder
+
+
+@dataclass
+class Found:
+    """`skipped` has a line for each project that gets no file, and `unread` has one for each service that failed."""
+
+    drafts: list[Draft] = field(default_factory=list)
+    skipped: list[str] = field(default_factory=list)
+    unread: list[str] = field(default_factory=list)
+
+
+async def read_projects(region: CloudRegion, folder: Folder, domain_names: Sequence[str]) -> Found:
+    """Raises IdentityError if Keystone fails. The failure of another service is only recorded."""
+    reader = Reader(region)
+    overlay = Overlay(reader)  # it sends no write
+    now = datetime.now(UTC)
+    identity = Identity(overlay, Login(reader.url, "", SecretText("")), Tokens(lambda: now))
+
+    domains = {item["id"]: item["name"] for item in await identity.pages("/domains", "domains", {})}
+    if unknown := set(domain_names) - set(domains.values()):
+        raise InputError("--domain", f"Keystone has no domain {min(unknown)!r}", "See `openstack domain list`")
+
+    drafts = [Draft(project, domains[project.domain_id]) for project in await identity.projects.search()]
+    found = await _select(
+        identity, folder, [item for item in drafts if item.domain in domain_names or not domain_names]
+    )
+
+    backends = defaultdict(list)
+    for backend in folder.backends:
+        if domain := await identity.domain_named(backend.spec.domain.name):
+            backends[domain.id].append(backend)
+    await add_roles(identity, found.drafts, backends)
+
+    allows_cleartext = folder.allows_cleartext or reader.url.startswith("http://")
+    credential = {"passwordSecretRef": {"name": "unused"}}
+    spec = {"authURL": reader.url, "allowCleartext": allows_cleartext, "adminCredential": credential}
+    keystone = EXTERNAL.parse({"metadata": {"name": folder.keystone.name}, "spec": spec})
+
+    store = Store((), ())
+    async with Sessions(guarded=overlay) as http:
+        ctx = ReconcileContext(store.client, store.cache, http, clock=lambda: now, is_command=True)
+        await _add_services(Cloud(ctx, identity, Reads(), folder.keystone.namespace, keystone), region, found)
+    return found
+
+
+async def _select(identity: Identity, folder: Folder, drafts: list[Draft]) -> Found:
+    protected = await protected_projects(identity)
+    declared = {(item.spec.domain_name.casefold(), item.project_name.casefold()): item for item in folder.projects}
+
+    found = Found()
+    for draft in sorted(drafts, key=str):
+        other = declared.get((draft.domain.casefold(), draft.project.name.casefold()))
+        why = (
+            f"KeystoneProject {other.metadata.name} declares this name" if other else why_not_ordinary(draft, protected)
+        )
+        if why:
+            found.skipped.append(f"skipped {draft}: {why}")
+        else:
+            found.drafts.append(draft)
+    return found
+
+
+async def _add_services(cloud: Cloud, region: CloudRegion, found: Found) -> None:
+    catalog = await cloud.endpoints(SHARED_FOR)
+
+    for service, api in APIS.items():
+        endpoints = [item for item in catalog if item.type == api.type]
+        if len(endpoints) == 1 and (override := region.get_endpoint(api.type)):
+            endpoints = [replace(endpoints[0], url=override.rstrip("/"))]
+
+        try:
+            for draft in found.drafts:
+                await add_quotas(cloud, draft, service, endpoints)
+                if service == "volume":
+                    await add_volume_types(cloud, draft, endpoints)
+        except IdentityError as error:
+            found.unread.append(
+                f"the {api.type} service cannot be read, so the files may lack its settings: {error.why}"
+            )

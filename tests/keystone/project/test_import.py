@@ -1,0 +1,294 @@
+"""`moorage keystone import-projects`, on the stub cloud."""
+
+import asyncio
+from dataclasses import dataclass
+
+import pytest
+import yaml
+from click.testing import CliRunner
+from tests.fakes.keystone.services import DEFAULTS
+from tests.fakes.keystone.strict import ADMIN_PROJECT
+from tests.keystone.external.harness import REFERENCE
+from tests.keystone.plan import clouds
+from tests.keystone.project.harness import add_services, entry
+from tests.keystone.project.test_state import project
+from tests.keystone.state.harness import Site, directory, open_site
+
+from moorage.apiserver.patch import merge_patch
+from moorage.app.offline.lint import lint_files
+from moorage.cli.keystone.import_projects import command
+from moorage.core.errors import InputError
+from moorage.openstack.identity.errors import IdentityError
+
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Support for InfluxDB")]
+
+
+@dataclass
+class InUse:
+    """A cloud whose directory `corp` is attached."""
+
+    site: Site
+    output: str = ""
+
+    @property
+    def keystone(self):
+        return self.site.cloud.federated
+
+    @property
+    def openstack(self):
+        return self.site.cloud.openstack
+
+    @property
+    def out(self):
+        return self.site.folder / "projects"
+
+    def add(self, name, domain="corp", **fields):
+        id = self.keystone.project(name, self.site.cloud.domain_id(domain))
+        self.keystone.projects[id] |= fields
+        return id
+
+    def role(self, name):
+        known = (id for id, item in self.keystone.roles.items() if item["name"] == name)
+        return next(known, None) or self.keystone.role(name)
+
+    def grant(self, project_id, role, kind="projects", group=None):
+        group = group or self.site.cloud.map_group(self.site.cloud.domain_id("corp"), "1")
+        self.keystone.grants.add((kind, project_id, group, self.role(role)))
+
+    def grant_to_user(self, project_id, role):
+        scope = {"project": {"id": project_id}}
+        self.keystone.user_assignments.append({"user": {"id": "u"}, "role": {"id": self.role(role)}, "scope": scope})
+
+    async def run(self, *words, status=0, manifests=True):
+        """Return the spec of each file by its resource's name."""
+        given = ("-f", self.site.folder / "cloud.yaml") if manifests else ()
+        runner = CliRunner(env=clouds.credentials(self.site.cloud) | {"OS_CLOUD": None}, catch_exceptions=False)
+        writes = self.site.cloud.writes()
+
+        done = await asyncio.to_thread(runner.invoke, command, [*map(str, (*given, "--out", self.out, *words))])
+
+        self.output = done.output
+        assert done.exit_code == status, done.output
+        assert self.site.cloud.writes() == writes
+        documents = [yaml.safe_load(file.read_text()) for file in self.out.glob("*.yaml")]
+        return {item["metadata"]["name"]: item["spec"] for item in documents if item}
+
+    async def check_nothing_would_change(self):
+        findings = lint_files([str(self.site.folder / "cloud.yaml"), str(self.out)], ()).findings
+        assert [item for item in findings if item.severity == "error"] == []
+        await self.site.change("plan", "-f", self.out, status=0)
+
+    def lines(self, text):
+        return [line for line in self.output.splitlines() if text in line]
+
+
+@pytest.fixture
+async def cloud(tmp_path):
+    async with open_site(tmp_path / "site") as site:
+        add_services(site.cloud)
+        await site.apply(directory())
+        yield InUse(site)
+
+
+async def test_file_has_all_settings_and_an_empty_plan(cloud):
+    optics = cloud.add("optics", description="Quantum optics")
+    cloud.add("closed", enabled=False)
+    cloud.grant(optics, "member")
+    cloud.grant(optics, "reader")
+    cloud.openstack.limits["block-storage", optics] = {"gigabytes": 500, "gigabytes_nvme": 0, "volumes": 10}
+    cloud.openstack.limits["compute", optics] = {"cores": -1}
+    cloud.openstack.limits["network", optics] = {"floatingip": 2}
+    cloud.openstack.add_type("closing", **{"moorage:removed": "true"})
+    cloud.openstack.access |= {("nvme", optics), ("closing", optics)}
+
+    specs = await cloud.run()
+
+    adopted = {"keystoneRef": REFERENCE, "domainName": "corp", "mode": "Adopt"}
+    assert specs["closed"] == adopted | {"enabled": False}
+    assert specs["optics"] == adopted | {
+        "description": "Quantum optics",
+        "groups": [entry("staff", "member", "reader")],
+        "quotas": {
+            "volume": {"gigabytes": 500, "gigabytes_nvme": 0},
+            "compute": {"cores": -1},
+            "network": {"floatingip": 2},
+        },
+        "volumeTypes": ["nvme"],
+    }
+    await cloud.check_nothing_would_change()
+
+
+async def test_only_ordinary_undeclared_projects_get_a_file(cloud):
+    cloud.site.cloud.add("heat")
+    cloud.add("services")
+    cloud.add("of-a-stack", "heat")
+    cloud.add("of-another-stack", description="Heat stack user project")
+    cloud.add("tagged", tags=["moorage:project:elsewhere:tagged"])
+    cloud.grant_to_user(cloud.add("internal"), "service")
+    cloud.add("Declared")
+    cloud.add("ordinary")
+    cloud.site.declare(directory(), project("known", name="Declared", mode="Adopt"))
+
+    assert (await cloud.run()).keys() == {"ordinary"}
+    assert len(cloud.lines("skipped project")) == 6
+
+
+async def test_roles_that_a_file_cannot_hold_are_reported(cloud):
+    optics = cloud.add("optics")
+    cloud.grant(cloud.add("second"), "admin")  # so that neither is the administrators' only project
+    cloud.keystone.implications[cloud.role("boss")] = [cloud.role("admin")]
+    cloud.keystone.role("local", domain=cloud.site.cloud.domain_id("corp"))
+    cloud.keystone.groups["sql"] = {"id": "sql", "name": "staff", "domain_id": "default"}
+
+    for role in ("member", "boss", "local"):
+        cloud.grant(optics, role)
+    cloud.grant(optics, "reader", "projects inherited")
+    cloud.grant(optics, "reader", group="sql")
+    cloud.grant(optics, "reader", group="deleted")
+    cloud.grant_to_user(optics, "member")
+
+    assert (await cloud.run())["optics"]["groups"] == [entry("staff", "member")]
+    assert len(cloud.lines("project-optics.yaml: not imported")) == 6
+    for cause in ("beyond the project", "domain-specific", "inherited", "no backend", "direct roles of users (1)"):
+        assert cloud.lines(cause)
+    await cloud.check_nothing_would_change()
+
+
+async def test_group_that_its_backend_cannot_find_is_left_out(cloud):
+    cloud.grant(cloud.add("optics"), "member")
+    cloud.site.declare(clouds.ldap())
+
+    assert "groups" not in (await cloud.run())["optics"]
+
+
+async def test_role_that_the_backend_also_declares_is_noted(cloud):
+    cloud.add("optics")
+    groups = [{"name": "staff", "roleAssignments": [{"role": "member", "project": {"name": "optics"}}]}]
+    await cloud.site.apply(merge_patch(directory(), {"spec": {"groups": groups}}))
+
+    assert (await cloud.run())["optics"]["groups"] == [entry()]
+    assert cloud.lines("note: backend corp also declares")
+    await cloud.check_nothing_would_change()
+
+
+async def test_names_stay_text_and_get_unique_resources(cloud):
+    cloud.site.cloud.add("other")
+    names = ["a b", "a-b", "a.b", "a_b", "no", "1e3", "007", "x: #y", "../up", "光学", "力学", "n" * 64, "n" * 63]
+    for name in names:
+        cloud.add(name)
+    cloud.add("A-B", "other")
+
+    specs = await cloud.run()
+
+    assert sorted(spec.get("name", name) for name, spec in specs.items()) == sorted([*names, "A-B"])
+    assert "name" not in specs["a-b"]
+    await cloud.check_nothing_would_change()
+
+
+async def test_project_that_admission_would_refuse_is_skipped(cloud):
+    for name in ("optics", "Optics", "rocket \N{ROCKET}"):
+        cloud.add(name)
+
+    assert (await cloud.run()).keys() == {"optics"}
+    assert len(cloud.lines("skipped project")) == 2
+    await cloud.check_nothing_would_change()
+
+
+async def test_refused_or_exceeded_setting_is_left_out_and_the_rest_stays(cloud, monkeypatch):
+    monkeypatch.setitem(DEFAULTS["compute"], "injected_files", 5)
+    optics = cloud.add("optics", description="x" * 2000)
+    cloud.openstack.limits["compute", optics] = {"injected_files": 9, "cores": 4, "instances": 3}
+    cloud.openstack.used["compute", optics] = {"cores": 8, "instances": 3}
+
+    spec = (await cloud.run())["optics"]
+
+    assert ("description" in spec, spec["quotas"]) == (False, {"compute": {"instances": 3}})
+    assert len(cloud.lines("not imported")) == 3
+    await cloud.check_nothing_would_change()
+
+
+async def test_setting_that_differs_between_regions_is_left_out(cloud, tmp_path):
+    optics = cloud.add("optics")
+    cloud.openstack.limits["block-storage", optics] = {"gigabytes": 500, "volumes": 5}
+    cloud.openstack.access.add(("nvme", optics))
+
+    async with open_site(tmp_path / "second") as second:
+        add_services(second.cloud)
+        second.cloud.tokens = cloud.site.cloud.tokens
+        second.cloud.openstack.limits["block-storage", optics] = {"volumes": 5}
+        url = second.cloud.url.removesuffix("/v3") + "/block-storage/v3/any"
+        endpoint = {"id": "two", "service_id": "block-storage", "url": url, "interface": "public", "region_id": "Two"}
+        cloud.openstack.other_regions.append(endpoint)
+
+        spec = (await cloud.run())["optics"]
+
+        assert ("volumeTypes" in spec, spec["quotas"]) == (False, {"volume": {"volumes": 5}})
+        await cloud.check_nothing_would_change()
+
+
+async def test_service_that_fails_is_named_and_the_others_are_read(cloud):
+    cloud.openstack.limits["compute", cloud.add("optics")] = {"cores": 64}
+    cloud.site.cloud.fail(" /block-storage/", 500, times=-1)
+
+    specs = await cloud.run(status=3)
+
+    assert specs["optics"]["quotas"] == {"compute": {"cores": 64}}
+    assert cloud.lines("the block-storage service cannot be read")
+
+
+async def test_address_from_the_clients_settings_replaces_the_catalogs(cloud, monkeypatch):
+    cloud.openstack.limits["block-storage", cloud.add("optics")] = {"volumes": 5}
+    cloud.site.cloud.fail(f" /block-storage/v3/{ADMIN_PROJECT}/", 500, times=-1)
+    address = cloud.site.cloud.url.removesuffix("/v3") + "/block-storage/v3/another"
+    monkeypatch.setenv("OS_BLOCK_STORAGE_ENDPOINT_OVERRIDE", address)
+
+    assert (await cloud.run())["optics"]["quotas"] == {"volume": {"volumes": 5}}
+
+
+async def test_nothing_is_written_if_keystone_fails(cloud):
+    cloud.grant(cloud.add("optics"), "member")
+    cloud.site.cloud.fail("GET /v3/groups/", 500, times=-1)
+
+    with pytest.raises(IdentityError):
+        await cloud.run()
+    assert not cloud.out.exists()
+
+
+async def test_second_run_adds_only_new_projects_and_overwrites_nothing(cloud):
+    cloud.add("optics")
+    await cloud.run()
+    (cloud.out / "project-optics.yaml").rename(cloud.out / "moved.yaml")
+    (cloud.out / "project-lasers.yaml").write_text("# a draft\n")
+    cloud.add("lasers")
+    cloud.add("optics", "Default")
+
+    assert (await cloud.run()).keys() == {"optics", "corp-lasers", "default-optics"}
+    assert (cloud.out / "project-lasers.yaml").read_text() == "# a draft\n"
+
+
+async def test_domain_narrows_the_import(cloud):
+    cloud.add("optics")
+    cloud.add("demo", "Default")
+
+    with pytest.raises(InputError, match="--domain"):
+        await cloud.run("--domain", "crop")
+    assert (await cloud.run("--domain", "corp")).keys() == {"optics"}
+
+
+async def test_options_name_the_keystone_without_manifests(cloud):
+    cloud.add("optics")
+
+    specs = await cloud.run("--keystone", "main", "--external", "-n", "clouds", manifests=False)
+
+    assert specs["optics"]["keystoneRef"] == {"name": "main", "kind": "ExternalKeystone"}
+    assert "namespace: clouds" in (cloud.out / "project-optics.yaml").read_text()
+
+
+async def test_several_keystones_need_a_choice(cloud):
+    cloud.add("optics")
+    elsewhere = merge_patch(clouds.ldap("second"), {"spec": {"keystoneRef": {"name": "deployed", "kind": None}}})
+    cloud.site.declare(directory(), elsewhere)
+
+    with pytest.raises(InputError, match="several Keystones"):
+        await cloud.run()
+    assert (await cloud.run("--external"))["optics"]["keystoneRef"] == REFERENCE
