@@ -47,6 +47,7 @@ class Services:
             web.post(f"{volume}/types/{{id}}/action", self._type_action),
             web.get(f"{volume}/{{collection:volumes|snapshots|backups}}", self._contents),
             web.get("/compute/v2.1/{collection:servers}", self._contents),
+            web.get("/other/v2/images", self._images),
         ]
 
     def catalog(self):
@@ -110,6 +111,12 @@ class Services:
         collection = request.match_info["collection"]
         names = self.contents[collection, request.query["project_id"]] if "all_tenants" in request.query else []
         return web.json_response({collection: [{"id": name, "name": name} for name in names]})
+
+    async def _images(self, request):
+        collection = "hidden images" if request.query.get("os_hidden") == "true" else "images"
+        return web.json_response(
+            {"images": [{"name": name} for name in self.contents[collection, request.query["owner"]]]}
+        )
 
 
 def _quota_response(type_, quota):

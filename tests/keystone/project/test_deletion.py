@@ -95,8 +95,11 @@ async def test_empty_project_is_deleted(teams):
     assert (await teams.stored(), teams.project()) == (None, None)
 
 
-@pytest.mark.parametrize("collection", ["volumes", "snapshots", "backups", "servers", "children"])
+@pytest.mark.parametrize(
+    "collection", ["volumes", "snapshots", "backups", "servers", "images", "hidden images", "children"]
+)
 async def test_deletion_waits_for_data_even_if_forced(teams, collection):
+    teams.openstack.registered.add("image")
     await teams.apply(deletionPolicy="Delete")
     id = teams.project()["id"]
     if collection == "children":

@@ -51,21 +51,25 @@ def _used_types(resource: KeystoneProject) -> set[str]:
 
 
 async def _data_in(cloud: Cloud, endpoint: Endpoint, project: str) -> list[str]:
-    query = {"all_tenants": "1", "project_id": project}
-    if endpoint.type == "image":
-        query = {"owner": project, "visibility": "all"}
+    queries = [{"all_tenants": "1", "project_id": project}]
+    if endpoint.type == "image":  # Glance lists either the hidden images or the others
+        queries = [{"owner": project, "visibility": "all", "os_hidden": hidden} for hidden in ("false", "true")]
     elif endpoint.type == APIS["volume"].type:
         # Cinder lists nothing for a caller whom it does not take for an administrator, but it refuses this request.
         await read_quota(cloud, "volume", endpoint, project)
 
     found = []
     for path in _COLLECTIONS[endpoint.type]:
-        collection = path.rpartition("/")[2]
-        target = path.removeprefix("/v2") if endpoint.url.endswith("/v2") else path
-        items = (await cloud.call(endpoint, "GET", f"{target}?{urlencode(query)}")).get(collection)
-        if not isinstance(items, list):
-            raise InvalidResponse(f"GET {path}", f"its response has no {collection}")
-
-        if names := [item.get("name") or item["id"] for item in items]:
-            found.append(f"{collection} ({join_limited(names, _SHOWN)})")
+        if names := [name for query in queries for name in await _names_in(cloud, endpoint, path, query)]:
+            found.append(f"{path.rpartition('/')[2]} ({join_limited(names, _SHOWN)})")
     return found
+
+
+async def _names_in(cloud: Cloud, endpoint: Endpoint, path: str, query: dict[str, str]) -> list[str]:
+    collection = path.rpartition("/")[2]
+    target = path.removeprefix("/v2") if endpoint.url.endswith("/v2") else path
+
+    items = (await cloud.call(endpoint, "GET", f"{target}?{urlencode(query)}")).get(collection)
+    if not isinstance(items, list):
+        raise InvalidResponse(f"GET {path}", f"its response has no {collection}")
+    return [item.get("name") or item["id"] for item in items]
