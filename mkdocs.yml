@@ -65,6 +65,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - guides/cannot-log-in.md
       - guides/offboard.md
   - Cinder:
+      - guides/cinder-volume-types.md
       - guides/cinder-nfs.md
       - guides/cinder-backups.md
       - guides/cinder-neighbours.md

@@ -192,6 +192,37 @@ spec:
                 x-kubernetes-validations:
                 - rule: self.all(k, size(k) <= 256 && size(self[k]) <= 1024)
                   message: keys may have at most 256 characters and values at most 1024
+              volumeTypes:
+                type: array
+                items:
+                  type: object
+                  description: A volume type that selects the backend.
+                  properties:
+                    name:
+                      type: string
+                      description: Name of the type, unique among the Cinder's backends.
+                      maxLength: 100
+                      pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
+                      example: standard
+                    private:
+                      type: boolean
+                      description: Whether only the projects with access may use it. Without this field, a new type is public,
+                        and a private one stays private.
+                    default:
+                      type: boolean
+                      description: Whether a volume without a type gets this one. A Cinder can have one default, which must
+                        be public.
+                    extraSpecs:
+                      type: object
+                      additionalProperties:
+                        type: string
+                      description: The type's extra specs. Moorage adds `volume_backend_name`.
+                      maxProperties: 32
+                  required:
+                  - name
+                description: The backend's volume types. If all are private, it takes only volumes of types that name it.
+                  A removed type is closed, and deleted once it is unused.
+                maxItems: 32
             required:
             - cinderRef
             - type

@@ -216,6 +216,8 @@ def _keystone_projects():
 def _cinder_backends():
     yield {"cinderRef": NAME, "type": "RBD", "rbd": RBD, "imageVolumeCache": {"maxCount": 5}}
     yield {"cinderRef": NAME, "type": "NFS", "nfs": NFS, "extraOptions": {"nfs_mount_attempts": "5"}}
+    types = [{"name": "standard", "default": True, "private": False, "extraSpecs": {"multiattach": "<is> True"}}]
+    yield {"cinderRef": NAME, "type": "NFS", "nfs": NFS, "volumeTypes": types}
 
 
 def _backup_backends():

@@ -21,6 +21,7 @@ from tests.e2e.cinder.repairs import Site, check
 from tests.e2e.cinder.stand_ins import IMAGE, IMAGE_DATA, stand_ins
 from tests.e2e.cinder.volume_api import reaches, volume_api
 from tests.e2e.cinder.volume_data import Volumes
+from tests.e2e.cinder.volume_types import ANY_STATUS, Team, backend_of
 from tests.e2e.cloud import condition, holds
 from tests.real.mariadb import CLIENT
 from tests.real.process import TICK
@@ -146,6 +147,82 @@ async def test_one_sequence_of_backups_and_one_printed_repair(deployment, api):
     await check(site, "failed_deletion")
 
     await api.detach("fast", stranding=["fast"])
+
+
+async def test_private_backend_takes_only_its_own_types(deployment, api):
+    """It is the only backend, so a volume without a type either fails or lands on it."""
+    deployment.ceph.create_pool("flash")
+    await api.store_key("flash", deployment.ceph.create_user("flash", "flash"))
+    await api.attach("flash", "rbd", deployment.pool("flash", "flash"), volumeTypes=[{"name": "nvme", "private": True}])
+    team = await Team.create(api, "optics")
+    await api.up("flash")
+    pods = await api.volume_pods("flash")
+
+    assert await team.new_volume(volume_type="nvme") is None
+    await team.allow("nvme")
+    kept = await team.new_volume(volume_type="nvme")
+    refused = await team.new_volume()
+    assert (backend_of(kept), refused["status"]) == ("flash", "error")
+
+    await team.member("POST", f"/volumes/{kept['id']}/action", {"os-retype": {"new_type": "__DEFAULT__"}})
+    assert (await team.settled(kept["id"]))["volume_type"] == "nvme"
+
+    await team.declare("flash", None)
+    assert await team.new_volume(volume_type="nvme") is None
+    assert await team.new_volume(source_volid=kept["id"]) is None
+    assert (await team.new_volume())["status"] == "error"
+    assert (await team.member("GET", f"/volumes/{kept['id']}"))["volume"]["status"] == "available"
+
+    await team.declare("flash", [{"name": "standard", "default": True}])
+    default = await team.new_volume()
+    assert (backend_of(default), default["volume_type"]) == ("flash", "standard")
+    assert await api.volume_pods("flash") == pods
+
+    await team.delete(*(await team.member("GET", "/volumes"))["volumes"])
+    await api.detach("flash")
+    assert [await team.type_named(name) for name in ("nvme", "standard")] == [None, None]
+    assert (await team.member("GET", "/types/default"))["volume_type"]["name"] == "__DEFAULT__"
+
+
+@pytest.mark.acceptance
+async def test_volume_types_are_repaired_and_closed_and_foreign_ones_are_kept(api):
+    team = await Team.create(api, "acoustics")
+    await api.attach("tape", "nfs", nfs("a"), volumeTypes=[{"name": "archive", "extraSpecs": {"site:tier": "1"}}])
+    await api.up("tape")
+    declared = await team.type_named("archive")
+    untyped = await team.new_volume()
+
+    await team.admin("PUT", f"/types/{declared['id']}", {"volume_type": {"name": "renamed", "is_public": False}})
+    await team.admin("DELETE", f"/types/{declared['id']}/extra_specs/site:tier")
+    await team.until_type("archive", lambda found: found == declared)
+
+    await team.admin("POST", "/types", {"volume_type": {"name": "foreign"}})
+    foreign = await team.type_named("foreign")
+    typed = await team.new_volume(volume_type="archive")
+    await api.attach("tape", "nfs", nfs("a"), volumeTypes=[{"name": "foreign", "private": True}])
+    await api.until(BACKEND, "tape", lambda obj: "spec.volumeTypes[0]" in condition(obj, "VolumeTypesReady")[2], 90)
+
+    await team.member("POST", f"/volumes/{untyped['id']}/action", {"os-extend": {"new_size": 2}})
+    await reaches(team.admin, untyped["id"], status="available", size=2)
+
+    requests = [
+        (f"/volumes/{typed['id']}/action", {"os-extend": {"new_size": 2}}),
+        (f"/volumes/{typed['id']}/action", {"os-retype": {"new_type": "foreign"}}),
+        ("/snapshots", {"snapshot": {"volume_id": typed["id"]}}),
+    ]
+    for path, body in requests:
+        assert "message" in str(await team.member("POST", path, body, [*ANY_STATUS, 500])), body
+
+    by_admin = await team.admin("POST", "/volumes", {"volume": {"size": 1, "volume_type": "archive"}})
+    assert (await team.settled(by_admin["volume"]["id"]))["status"] == "error"
+    await team.admin("DELETE", f"/volumes/{by_admin['volume']['id']}")
+
+    await team.declare("tape", None)
+    await team.delete(typed, untyped)
+    await team.until_type("archive", lambda found: found is None)
+
+    await api.detach("tape")
+    assert await team.type_named("foreign") == foreign
 
 
 @pytest.mark.acceptance

@@ -9,6 +9,7 @@ import pytest
 import yaml
 from tests.e2e.cinder.deployment import CINDER, FIXED_KEY, NFS_SERVER, Session, deployed, session
 from tests.e2e.cinder.volume_api import eventually
+from tests.e2e.cinder.volume_types import Team
 from tests.e2e.cloud import cloud, holds
 from tests.e2e.example import QUICK
 from tests.e2e.one_machine.machine import machine
@@ -328,6 +329,26 @@ class NfsBackend(Backend):
     spec = {"cinderRef": {"name": "cinder"}, "type": "NFS", "nfs": {"server": NFS_SERVER, "path": "/a"}}
 
 
+class PrivateBackend(Backend):
+    """The only backend, so a volume without a type either fails or lands on it."""
+
+    spec = {**NfsBackend.spec, "volumeTypes": [{"name": "nvme", "private": True, "extraSpecs": {"site:tier": "1"}}]}
+
+    async def prepare(self):
+        self.team = await Team.create(self.api, "optics")
+
+    async def create(self, kind, **fields):
+        return await super().create(kind, **fields, **({"volume_type": "nvme"} if kind == "volume" else {}))
+
+    async def access(self):
+        found = await super().access()
+        for name, fields in {"typed": {"volume_type": "nvme"}, "untyped": {}}.items():
+            if volume := await self.team.new_volume(**fields):
+                found |= {name} if volume["status"] == "available" else set()
+                await self.team.delete(volume)
+        return found
+
+
 class BackupTarget(Storage):
     kind = backup_backend.KIND
     name = "vault"
@@ -355,7 +376,7 @@ class NfsBackupTarget(BackupTarget):
     }
 
 
-EXAMPLES = (Keystone, Cinder, CephBackend, NfsBackend, CephBackupTarget, NfsBackupTarget)
+EXAMPLES = (Keystone, Cinder, CephBackend, NfsBackend, PrivateBackend, CephBackupTarget, NfsBackupTarget)
 
 
 def under(prefixes, names):
@@ -433,6 +454,7 @@ UNJUDGED = {
         "one machine mounts no export itself": "nfs.mountOptions",
         "it only names files in the pod": "rbd.clusterName",
         "only a hypervisor reads it": "rbd.secretUUID",
+        "without it, a volume gets `__DEFAULT__`, which every project may use too": "volumeTypes.default",
         "the cache has only copies of images": under("imageVolumeCache", "enabled maxSizeGB maxCount"),
         "the options that place data are refused there, and none admits users": "extraOptions",
     },

@@ -172,6 +172,7 @@ SchedulerReady, SchedulerUp: The scheduler runs, and is connected to the broker.
 WaitingForScheduler: The scheduler's pods are not ready. If this lasts, check that they can log in to the broker.
 VolumeServicesReady: Every backend's volume service is up.
 VolumeServiceUp: At least one backend's volume service is up.
+VolumeTypesApplied: Cinder has the backend's declared volume types.
 WaitingForVolumeServices: A volume service is starting, or its restart waits for moves. Read the status of the backend that the message names.
 ServiceUp: The service reaches its storage and sends heartbeats.
 ServiceNotUp: The backend is configured, but its volume service is not up. Read the condition `ServiceUp`.

@@ -19,6 +19,7 @@ from moorage.schema.structural import blocks_rules
 
 from . import options, overlaps
 from .edits import spec_edits, warnings_for
+from .type_rules import check_types
 
 MAX_NAME: Final = 35
 """The name part of the annotation `last-service-remove-<name>-job-uid` may have 63 characters."""
@@ -47,6 +48,7 @@ def _findings(backend: CinderBackend, review: Review) -> Iterator[Finding]:
         yield from _check_name(backend.metadata.name, spec.cinder_ref.name)
     yield from check_storage(spec.type, spec.nfs, spec.rbd)
     yield from _check_extra_options(spec, review.old)
+    yield from check_types(spec.volume_types or (), review)
     yield from _edit_warnings(spec, review.old)
     yield from _cache_warnings(spec, review.parent)
     yield from _check_libvirt_secret(review)

@@ -9,6 +9,7 @@ from moorage.cinder.types.service import KIND as CINDER
 from moorage.cinder.workload.diagnosis import PodReport
 from moorage.cinder.workload.empty_check import EMPTY_CHECK
 from moorage.cinder.workload.names import removal_annotation, removal_job
+from moorage.core.conditions import false
 from moorage.openstack import jobs
 from moorage.openstack.kinds import DEPLOYMENT, JOB
 from moorage.openstack.trial.run import Run
@@ -16,6 +17,7 @@ from moorage.runtime import children
 from moorage.runtime.context import ReconcileContext
 
 from .state import Action, BackendState, ForgetRemoval, Plan, RecordRemoval
+from .type_job import FAILED, TYPES_READY, VOLUME_TYPES, TypeProgress
 
 _COMPONENT: Final = "app.kubernetes.io/component"
 
@@ -38,6 +40,8 @@ async def apply(ctx: ReconcileContext, state: BackendState, plan: Plan) -> Backe
         state = replace(state, storage_change=replace(state.storage_change, refusal=result.refusal.message))
     elif result.refusal is not None and plan.step == "EmptyCheck" and state.removal is not None:
         state = replace(state, removal=replace(state.removal, refusal=result.refusal.message))
+    elif result.refusal is not None and plan.step == "VolumeTypes":
+        state = replace(state, types=TypeProgress(false(TYPES_READY, FAILED, result.refusal.message)))
     elif result.refusal is not None:
         return replace(state, refusal=result.refusal)
     return replace(state, done=state.done | {plan.step})
@@ -63,6 +67,8 @@ async def _perform(ctx: ReconcileContext, state: BackendState, action: Action) -
     target = action.live if isinstance(action, children.Remove) else action.manifest
     if target["metadata"]["name"] == removal_job(state.backend.spec.cinder_ref.name, state.name):
         return replace(state, job=child)
+    if target["metadata"]["labels"].get(_COMPONENT) == VOLUME_TYPES:
+        return replace(state, type_job=child)
     if target["metadata"]["labels"].get(_COMPONENT) == EMPTY_CHECK:
         return replace(state, empty_check=Run(child))
     return replace(state, check=Run(child))

@@ -6,6 +6,7 @@ from moorage.cinder.types.service import Cinder
 from moorage.core.meta import JsonObject, is_terminating, value_at
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.secret_data import secret_data
+from moorage.openstack.jobs import job_state
 from moorage.openstack.kinds import DEPLOYMENT, SECRET
 from moorage.render.bundle import Bundle
 from moorage.runtime.children import Ensure, Project, Remove
@@ -29,6 +30,8 @@ def decide(state: BackendState) -> Plan | Outcome | Finalized:
         return detach(state)
     if (hold := deletion_hold(state)) and (count := state.once("EmptyCheck", *hold.writes)):
         return count
+    if types := _apply_types(state):  # early, because a missing key must not keep a removed type open
+        return types
 
     cinder = state.cinder
     files = state.files
@@ -47,6 +50,8 @@ def decide(state: BackendState) -> Plan | Outcome | Finalized:
         return Waiting("WaitingForProjection", "the previous volume service is still stopping", after=POLL)
     if earlier_removal := stop_earlier_removal(state):
         return earlier_removal
+    if awaited := _await_types(state):
+        return awaited
 
     if "VolumeService" not in state.done:
         projection = _projection(state, cinder, files) if files else []
@@ -59,6 +64,24 @@ def decide(state: BackendState) -> Plan | Outcome | Finalized:
         or (_prune(state, files) if files else None)
         or Done(after=POLL / 3 if _is_starting(state.deployment) else POLL)
     )
+
+
+def _apply_types(state: BackendState) -> Plan | None:
+    if state.types is None or state.cinder is None or state.cinder.metadata.deletion_timestamp:
+        return None
+    if state.owns(state.job) and job_state(state.job) in ("running", "ending"):
+        return None  # the removal Job of an earlier backend with this name could still remove the types
+    return state.once("VolumeTypes", *state.types.writes)
+
+
+def _await_types(state: BackendState) -> Waiting | None:
+    """Start a new backend only once its types are applied, because until then any volume could land on it."""
+    has_run = state.active_deployment is not None or state.backend.status.last_storage is not None
+    if has_run or state.types is None or state.types.condition.is_true:
+        return None
+
+    message = f"the volume service starts once its types are applied: {state.types.condition.message}"
+    return Waiting("WaitingForProjection", message, after=POLL)
 
 
 def _check_storage(state: BackendState) -> Plan | None:

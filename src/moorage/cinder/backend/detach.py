@@ -65,7 +65,9 @@ def detach(state: BackendState) -> Plan | Outcome | Finalized:
         return stop_service(state) or _release(state, cinder)
     if cinder.metadata.deletion_timestamp:
         return Waiting("Detaching", f'waiting until Cinder "{cinder.metadata.name}" is deleted', after=_POLL)
-    return stop_service(state) or _service_stopping(state) or _remove_service(state, cinder) or _release(state, cinder)
+
+    stopping = stop_service(state) or _service_stopping(state) or _stop_type_job(state)
+    return stopping or _remove_service(state, cinder) or _release(state, cinder)
 
 
 def stop_service(state: BackendState) -> Plan | None:
@@ -108,13 +110,25 @@ def _service_stopping(state: BackendState) -> Waiting | None:
     return None
 
 
+def _stop_type_job(state: BackendState) -> Plan | Waiting | None:
+    """Stop an unfinished Job of the volume types, which could create them again after their removal."""
+    job = state.type_job
+    if job is None or not state.owns(job) or job_state(job) in ("complete", "failed"):
+        return None
+    if job_state(job) == "running":
+        return Plan("VolumeTypes", (Remove(JOB, job, "Foreground"),))
+    return Waiting("Detaching", f'waiting for Job "{job["metadata"]["name"]}" to stop', after=_POLL)
+
+
 def _remove_service(state: BackendState, cinder: Cinder) -> Plan | Waiting | None:
     job = state.job
     if job is None:
         if state.baseline is None:
             message = f'Cinder "{cinder.metadata.name}" is not deployed, so its registry cannot be reached; fix it, '
             return Waiting("Detaching", message + _ESCAPE, after=_POLL)
-        return Plan("ServiceRemove", (Create(JOB, removal_job(cinder, state.backend, state.baseline)),))
+
+        manifest = removal_job(cinder, state.backend, state.baseline, has_types=state.has_types)
+        return Plan("ServiceRemove", (Create(JOB, manifest),))
 
     name = job["metadata"]["name"]
     progress = job_state(job)
@@ -160,6 +174,7 @@ def _release(state: BackendState, cinder: Cinder) -> Plan:
         (
             *remove_check_job(state),
             *leftover(JOB, state.empty_check.job, cinder.metadata.uid),
+            *leftover(JOB, state.type_job, cinder.metadata.uid),
             *(Remove(SECRET, secret) for secret in state.secrets),
             *([Remove(JOB, job, "Foreground")] if job else []),
             *([ForgetRemoval()] if annotated else []),

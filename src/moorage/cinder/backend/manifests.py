@@ -22,6 +22,7 @@ from moorage.openstack.pods import SECRET_MODE, Volume, secret_volume
 from moorage.render.bundle import Bundle
 
 from .render import BACKEND_DIR, OVERLAY_DIR
+from .type_job import VOLUME_TYPES, detach_command
 
 BACKEND_VOLUME: Final = "backend"
 TEMPLATE_HASH: Final = f"{GROUP}/template-hash"
@@ -151,14 +152,17 @@ def _migration_secret(cinder: Cinder) -> str:
     return f"{cinder.metadata.name}-{names.MIGRATION}"
 
 
-def removal_job(cinder: Cinder, backend: CinderBackend, baseline: Baseline) -> JsonObject:
-    """Build the Job that removes the service's row. It carries the backend's UID, because names are reused."""
+def removal_job(cinder: Cinder, backend: CinderBackend, baseline: Baseline, *, has_types: bool = False) -> JsonObject:
+    """Build the Job that removes the service's row and types. It has the backend's UID, because names are reused."""
     name = backend.metadata.name
     marks = labels(cinder, backend, names.SERVICE_REMOVE)
     host = names.host(cinder.metadata.name, name)
     template = pods.manage_template(cinder, baseline, ())
     command = pods.script("remove_service.py", host, pods.CONFIG_FILE, "/dev/termination-log")
     template["spec"]["containers"][0]["command"] = command
+    if has_types and baseline.type_guards is not None:  # older scripts cannot have applied any
+        pods.add_check(template, VOLUME_TYPES, detach_command(host))
+
     template["metadata"]["labels"] |= marks
     manifest = cinder.instance.child(JOB)
     manifest["metadata"]["name"] = names.removal_job(cinder.metadata.name, name)

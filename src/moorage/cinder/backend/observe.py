@@ -24,6 +24,7 @@ from moorage.render.bundle import Bundle
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import rolled_out
 
+from . import type_job
 from .credentials import CREDENTIALS_READY, resolve_key
 from .detach import guarded_removal
 from .findings import backend_findings
@@ -75,6 +76,7 @@ async def _with_parent(ctx: ReconcileContext, state: BackendState, cinder: Cinde
         deployment=ctx.cache.get(DEPLOYMENT, Key(namespace, volume_service)),
         job=ctx.cache.get(JOB, Key(namespace, names.removal_job(name, state.name))),
         check=Run(ctx.cache.get(JOB, Key(namespace, storage_check.job_name(volume_service)))),
+        type_job=ctx.cache.get(JOB, Key(namespace, type_job.job_name(name, state.name))),
         secrets=ctx.cache.list(SECRET, index=indices.BACKEND_CHILDREN, value=children),
     )
 
@@ -105,8 +107,19 @@ async def _with_parent(ctx: ReconcileContext, state: BackendState, cinder: Cinde
     elif change:
         state = replace(state, storage_change=change, check=await observed_run(ctx, cinder.instance, state.check.job))
 
-    state = replace(state, desired=desired_deployment(state))
+    state = replace(state, desired=desired_deployment(state), types=await _type_progress(ctx, state, cinder))
     return replace(state, move_wait=await _move_wait(ctx, state, cinder))
+
+
+async def _type_progress(ctx: ReconcileContext, state: BackendState, cinder: Cinder) -> type_job.TypeProgress | None:
+    """Return None unless the backend has types. After a restore of the resources, only the database may know of any."""
+    diagnosis = state.pods.diagnosis
+    applied = diagnosis.inventory.applied_types if diagnosis and diagnosis.inventory else None
+    if not state.has_types and not (applied and applied.revision):
+        return None
+
+    run = await observed_run(ctx, cinder.instance, state.type_job)
+    return type_job.type_progress(cinder, state.backend, state.baseline, run, applied, ctx.now())
 
 
 async def _with_removal(ctx: ReconcileContext, state: BackendState, cinder: Cinder) -> BackendState:

@@ -1,4 +1,4 @@
-"""Find backends of one Cinder that share storage or credentials. Terminating backends are ignored."""
+"""Find backends of one Cinder that share storage, credentials or types. Terminating backends are ignored."""
 
 import posixpath
 from collections.abc import Hashable, Iterable, Iterator, Sequence
@@ -20,7 +20,17 @@ def overlap_keys(obj: JsonObject) -> Iterator[str]:
     shared += [f"secret/{secret}" for secret in _libvirt_secret(obj)]
     if user := _rbd(obj, "user"):
         shared.append(f"user/{user}")
+    for item in declared_types(obj):
+        shared.append(f"type/{text_at(item, 'name').lower()}")
+        if item.get("default"):
+            shared.append("default-type")
     return (f"{cinder}/{key}" for key in shared)
+
+
+def declared_types(obj: JsonObject) -> list[JsonObject]:
+    """Return the items of `spec.volumeTypes` of a backend that may be malformed."""
+    listed = value_at(obj, "spec", "volumeTypes")
+    return [item for item in listed if isinstance(item, dict)] if isinstance(listed, list) else []
 
 
 def agreements(obj: JsonObject) -> dict[str, Hashable]:
@@ -39,7 +49,7 @@ def agreements(obj: JsonObject) -> dict[str, Hashable]:
 def secret_clash(obj: JsonObject, siblings: Sequence[JsonObject]) -> str:
     """Explain that a backend with another Ceph user has the same libvirt secret, or return ""."""
     mine = _libvirt_secret(obj)
-    other_users = (other for other in _neighbors(obj, siblings) if _rbd(other, "user") != _rbd(obj, "user"))
+    other_users = (other for other in neighbors(obj, siblings) if _rbd(other, "user") != _rbd(obj, "user"))
     names = _names(other for other in other_users if mine & _libvirt_secret(other))
     if not names:
         return ""
@@ -56,7 +66,7 @@ def _libvirt_secret(obj: JsonObject) -> set[str]:
     return ceph.libvirt_secret(_rbd(obj, "secretUUID"), _monitors(obj))
 
 
-def _neighbors(obj: JsonObject, siblings: Sequence[JsonObject]) -> list[JsonObject]:
+def neighbors(obj: JsonObject, siblings: Sequence[JsonObject]) -> list[JsonObject]:
     cinder = text_at(obj, "spec", "cinderRef", "name")
     return [
         other
@@ -66,7 +76,7 @@ def _neighbors(obj: JsonObject, siblings: Sequence[JsonObject]) -> list[JsonObje
 
 
 def warnings(obj: JsonObject, siblings: Sequence[JsonObject], parent: JsonObject | None) -> Iterator[str]:
-    others = _neighbors(obj, siblings)
+    others = neighbors(obj, siblings)
     yield from _shared_storage(obj, others)
     if _rbd(obj, "user"):
         rbd_backends = [other for other in others if _rbd(other, "user")]

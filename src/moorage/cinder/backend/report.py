@@ -31,6 +31,7 @@ from .holds import WAITING_FOR_MOVES, backend_in_effect, deletion_hold, move_hol
 from .manifests import storage_of
 from .render import describe_faults
 from .state import CONFIG_PROJECTED, BackendState
+from .type_job import APPLIED, APPLYING, FAILED, TYPES_READY
 
 SERVICE_UP: Final = "ServiceUp"
 RECONCILING: Final = "Reconciling"
@@ -39,6 +40,7 @@ REASONS: Final = {
         "CredentialsNotRequired", "CredentialsAvailable", "WaitingForCredentials", "WaitingForParent", UNAVAILABLE,
     ),
     CONFIG_PROJECTED: ("ConfigProjected", "WaitingForProjection", CHANGE_HELD_BACK, *HOLD_REASONS, WAITING_FOR_MOVES),
+    TYPES_READY: (APPLIED, APPLYING, FAILED),
     SERVICE_UP: ("ServiceUp", "NotProjected", "PodFailing", *DIAGNOSES),
     RECONCILING: ("ServiceNotUp",),
     "Ready": ("AllReady", "NotAllReady", "Detaching"),
@@ -55,9 +57,11 @@ def report(state: BackendState, outcome: Outcome) -> Report:
     finders = (storage_hold, move_hold, option_hold) if isinstance(outcome, Done) else ()
     holds = [hold for find_hold in finders if (hold := find_hold(state))]
     projected = _config_projected(state, outcome, holds[0] if holds else None)
-    parts = [state.credentials, *([projected] if projected else [])]
+    types = state.types.condition if state.types else find(state.stored, TYPES_READY)
+    parts = [state.credentials, *filter(None, (projected, types))]
+    required = ("CredentialsReady", *([TYPES_READY] if types else []), CONFIG_PROJECTED)
     deletion = deletion_hold(state)
-    ready = _not_deleted(deletion) if deletion else aggregate(parts, ("CredentialsReady", CONFIG_PROJECTED))
+    ready = _not_deleted(deletion) if deletion else aggregate(parts, required)
     service = _service_up(state)
     phase = _phase(state, outcome)
     cause = service if isinstance(outcome, Done) else outcome

@@ -11,7 +11,7 @@ from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.diagnosis import PodReport
 from moorage.cinder.workload.empty_check import Removal
 from moorage.cinder.workload.storage_check import StorageChange
-from moorage.core.conditions import Condition
+from moorage.core.conditions import Condition, find
 from moorage.core.meta import JsonObject, controlled_by, is_terminating
 from moorage.core.secret_data import secret_data
 from moorage.openstack.audit.findings import Finding
@@ -22,6 +22,7 @@ from moorage.runtime.spec import Event
 
 from .manifests import mounted_secret
 from .render import Unrenderable
+from .type_job import TYPES_READY, TypeProgress
 
 CONFIG_PROJECTED: Final = "ConfigProjected"
 FINALIZER: Final = f"{GROUP}/service-remove"
@@ -30,7 +31,7 @@ FORCE_RELEASE: Final = f"{GROUP}/force-release"
 
 Step = Literal[
     "StopVolumeService", "SweepSecrets", "KeyCheck", "VolumeService", "ServiceRemove", "RecordRemoval", "Release",
-    "EmptyCheck",
+    "EmptyCheck", "VolumeTypes",
 ]  # fmt: skip
 """The values of the `sub_reconciler` metric label."""
 
@@ -82,7 +83,8 @@ class BackendState:
         host_mounts: the host's directory of each NFS export, in one-machine mode.
         storage_change: the new storage settings or key, while they need a test before the service gets them.
         removal: the backend's deletion, while it waits for the backend to be empty.
-        deployment, job, check, empty_check: the objects with these children's names, owned or not.
+        types: the progress of the volume types, or None if the backend has never declared any.
+        deployment, job, check, empty_check, type_job: the objects with these children's names, owned or not.
         desired: the Deployment to run. It is built once, because that is a large part of a reconcile's CPU time.
         secrets: every generation of the projection Secret.
         done: the steps already applied in this reconcile.
@@ -106,6 +108,8 @@ class BackendState:
     storage_change: StorageChange | None = None
     removal: Removal | None = None
     empty_check: Run = field(default_factory=Run)
+    type_job: JsonObject | None = field(default=None, repr=False)
+    types: TypeProgress | None = None
     move_wait: MoveWait | None = None
     secrets: tuple[JsonObject, ...] = field(default=(), repr=False)
     pods: PodReport = field(default_factory=PodReport)
@@ -122,6 +126,12 @@ class BackendState:
     def deleting(self) -> bool:
         """Whether the backend is being detached. One whose deletion waits is served like any other."""
         return bool(self.backend.metadata.deletion_timestamp) and self.removal is None
+
+    @property
+    def has_types(self) -> bool:
+        """Whether the backend declares volume types, or may have done so before."""
+        was_reported = find(self.stored, TYPES_READY) is not None
+        return bool(self.backend.spec.volume_types) or was_reported or self.owns(self.type_job)
 
     def owns(self, child: JsonObject | None) -> bool:
         return child is not None and self.cinder is not None and controlled_by(child, self.cinder.metadata.uid)

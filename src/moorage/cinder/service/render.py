@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from moorage.cinder.scripts.patches import type_guards
 from moorage.cinder.service.config import delegation, policy_defaults
 from moorage.cinder.service.config.conf import config_files, policy_rules
 from moorage.cinder.service.connections.credentials import POLL, Credentials, Secrets
@@ -103,6 +104,7 @@ def render_shared(
         scripts=scripts.name,
         size_guards=True,
         nfs_guards=True,
+        type_guards=type_guards.PATCH not in (spec.disabled_patches or ()),
         digests=credentials.digests,
         brokers=credentials.brokers,
         broker_ca=f"{name}-{in_effect_suffix(BROKER)}" if credentials.broker_ca else None,

@@ -95,6 +95,28 @@ class ImageVolumeCache(Model):
     max_count: int | None = field(None, doc="Number of cached volumes; default: unlimited.", minimum=1, format="int32")
 
 
+class VolumeType(Model):
+    """A volume type that selects the backend."""
+
+    name: str = field(
+        doc="Name of the type, unique among the Cinder's backends.",
+        max_length=100,
+        pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]*$",
+        example="standard",
+    )
+    private: bool | None = field(
+        None,
+        doc="Whether only the projects with access may use it. Without this field, a new type is public, and a private"
+        " one stays private.",
+    )
+    default: bool | None = field(
+        None, doc="Whether a volume without a type gets this one. A Cinder can have one default, which must be public."
+    )
+    extra_specs: dict[str, str] | None = field(
+        None, doc="The type's extra specs. Moorage adds `volume_backend_name`.", max_properties=32
+    )
+
+
 class CinderBackendSpec(Model):
     """Desired state of the backend."""
 
@@ -113,6 +135,12 @@ class CinderBackendSpec(Model):
         doc="More options of the backend's section. Options that Moorage sets are refused.",
         max_properties=32,
         rules=(OPTION_SIZES,),
+    )
+    volume_types: tuple[VolumeType, ...] | None = field(
+        None,
+        doc="The backend's volume types. If all are private, it takes only volumes of types that name it. A removed"
+        " type is closed, and deleted once it is unused.",
+        max_items=32,
     )
     rules: ClassVar[tuple[Rule, ...]] = (MATCHING_BLOCK,)
 

@@ -31,6 +31,7 @@ class Baseline(Model):
         queue_type: absent from the baselines of operators that knew only classic queues.
         size_guards: whether `scripts` has run_volume.py. Services keep an older baseline during an operator upgrade.
         nfs_guards: whether its run_volume.py also guards the NFS driver.
+        type_guards: whether the scheduler enforces volume types. It is absent if `scripts` cannot apply any.
     """
 
     image: Image
@@ -44,6 +45,7 @@ class Baseline(Model):
     queue_type: QueueType | None = None
     size_guards: bool | None = None
     nfs_guards: bool | None = None
+    type_guards: bool | None = None
     database_tls: DatabaseTLS | None = None
 
     @property

@@ -1,6 +1,7 @@
 """What the monitor and the pods of a volume or backup service report."""
 
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Final
 
 from moorage.cinder.audit.snapshot import Service, Usage, VolumeType
@@ -16,6 +17,13 @@ DIAGNOSES: Final = (
 """The reasons that the monitor reports."""
 
 
+class AppliedTypes(Model):
+    """The revision of `spec.volumeTypes` that the database has. It is empty if the backend never declared any."""
+
+    revision: str
+    read_at: datetime
+
+
 class Inventory(Model):
     """The database's rows of one backend or, from the scheduler's monitor, of the whole Cinder."""
 
@@ -23,6 +31,7 @@ class Inventory(Model):
     usage: dict[str, Usage]
     unsettled: list[Volume]
     types: tuple[VolumeType, ...] = ()
+    applied_types: AppliedTypes | None = None
 
 
 class Diagnosis(Model):

@@ -7,6 +7,7 @@ from typing import Any
 
 from .faults import Facts
 from .monitor_database import open_cursor
+from .type_records import revision_in_effect
 
 SETTLED_STATES = ("available", "in-use", "awaiting-transfer")
 SETTLED_MIGRATIONS = ("", "none", "success")
@@ -59,12 +60,14 @@ def read_services(cursor: Any, down_after: int) -> list[Facts]:
 
 
 def of_backend(host: str, down_after: int, started: datetime) -> Facts:
+    read_at = _text(utc_now())  # before the transaction, which sees nothing that is written after its start
     with open_cursor() as cursor:
         own = [service for service in read_services(cursor, down_after) if service["host"] == host]
         return {
             "services": [{**_without_ids(service), "started_at": _text(started)} for service in own],
             "usage": _usage(cursor, ON_HOST, host),
             "unsettled": _unsettled(cursor, ON_HOST, host),
+            "applied_types": {"revision": revision_in_effect(cursor, host), "read_at": read_at},
         }
 
 

@@ -27,6 +27,7 @@ from . import (
     request_guards,
     service_guards,
     size_guards,
+    type_guards,
 )
 from .patching import Change, Mismatch, add, uses, wrap
 
@@ -47,6 +48,7 @@ _SERVICE_API = "cinder.api.v3.services:ServiceController"
 
 _READS_CEPH_BACKUPS = uses(_RBD_CLIENT, f"{_CEPH_TARGET}.get_backup_snaps")
 _READS_NFS_BACKUPS = uses(f"{_NFS_TARGET}._read_metadata", f"{_NFS_TARGET}.get_container_entries")
+_READS_RECORDS = uses("cinder.db.api:driver_initiator_data_get")
 _MESSAGES = "cinder.message.api:API"
 _SHOWS_REFUSALS = uses(
     "cinder.message.message_field:Detail.ALL", f"{_MESSAGES}.create", f"{_MESSAGES}.get_all", f"{_MESSAGES}.delete"
@@ -340,6 +342,24 @@ PATCHES = (
                 wrap(f"{_SERVICE_API}.enable", service_guards.switch_and_store, since=(28,)),
             ]
         },
+    ),
+    Patch(
+        type_guards.PATCH,
+        "A volume whose type names no backend can land on any backend, and a new default type needs a restart",
+        "A backend whose `spec.volumeTypes` are all private takes only types that name it. The declared default applies"
+        " at once, and a removed type gets no new volumes",
+        {
+            "api": [
+                _READS_RECORDS,
+                uses("cinder.db.api:project_default_volume_type_get", "cinder.db.api:volume_type_get"),
+                wrap("cinder.volume.volume_types:get_default_volume_type", type_guards.find_default),
+            ],
+            "scheduler": [
+                _READS_RECORDS,
+                wrap("cinder.scheduler.host_manager:HostManager.get_filtered_backends", type_guards.filter_by_type),
+            ],
+        },
+        guards_data=True,
     ),
     Patch(
         "audit-facts",
