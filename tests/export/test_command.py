@@ -60,6 +60,15 @@ def test_text_output_explains_every_file(tmp_path):
     assert all(step in text for step in report["steps"])
 
 
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_declared_volume_types_become_commands(tmp_path, layout):
+    types = [{"name": "nvme", "private": True, "extraSpecs": {"multiattach": "<is> True"}}]
+    steps = "\n".join(export(tmp_path, rbd(spec={"volumeTypes": types}), layout).report["steps"])
+
+    assert "create --private --property volume_backend_name=fast --property 'multiattach=<is> True' nvme`" in steps
+    assert "__DEFAULT__" in steps
+
+
 def test_given_passphrase_is_used(tmp_path):
     given = secret("cloud-oidc-crypto-passphrase", passphrase="the-given-passphrase")
     files = export(tmp_path, [cloud(), *oidc(), given]).files

@@ -10,7 +10,7 @@ from moorage.openstack.offline import References, Skipped, identified
 
 from . import ceph
 from .backend.render import Unrenderable, backend_options, render_files
-from .types.backend import KIND, CinderBackend, Nfs, Rbd
+from .types.backend import KIND, CinderBackend, Nfs, Rbd, VolumeType
 
 _POD_OPTIONS: Final = frozenset(
     {
@@ -42,6 +42,7 @@ class VolumeBackend:
     key: Key
     options: Mapping[str, str] = field(repr=False)
     storage: Nfs | CephFiles
+    types: Sequence[VolumeType] = ()
 
     @property
     def name(self) -> str:
@@ -94,4 +95,4 @@ def _describe(backend: CinderBackend, references: References) -> VolumeBackend |
 
     assert storage is not None
     options = {name: value for name, value in backend_options(backend).items() if name not in _POD_OPTIONS}
-    return VolumeBackend(backend.key, options, storage)
+    return VolumeBackend(backend.key, options, storage, backend.spec.volume_types or ())

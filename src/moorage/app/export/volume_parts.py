@@ -1,5 +1,6 @@
 """The Cinder files and steps that several layouts share."""
 
+import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
@@ -121,5 +122,24 @@ def volume_steps(backends: tuple[VolumeBackend, ...], current: Deployment) -> Ou
 
 
 def type_steps(backends: Sequence[VolumeBackend]) -> Iterator[Step]:
-    if names := ", ".join(backend.name for backend in backends):
+    if names := ", ".join(backend.name for backend in backends if not backend.types):
         yield Step(f"Create a volume type for each volume_backend_name: {names}.")
+
+
+def declared_type_steps(backend: VolumeBackend) -> Iterator[Step]:
+    """Explain how to create the types of `spec.volumeTypes` by hand."""
+    for item in backend.types:
+        specs = {"volume_backend_name": backend.name, **(item.extra_specs or {})}
+        properties = [word for key, value in specs.items() for word in ("--property", f"{key}={value}")]
+        create = ["openstack", "volume", "type", "create", "--private" if item.private else "--public"]
+        command = shlex.join([*create, *properties, item.name])
+
+        default = f" Then set [DEFAULT] default_volume_type = {item.name} for cinder-api." if item.default else ""
+        yield Step(f"Volume types are not exported. Unless it exists, run `{command}`.{default}", after_deployment=True)
+
+    if backend.types and all(item.private for item in backend.types):
+        yield Step(
+            f"Before you deploy {backend.name}, give __DEFAULT__ and every other public type a volume_backend_name."
+            " Otherwise their volumes can land on this backend, although its types are private. Afterwards, check"
+            " that with `moorage cinder audit`."
+        )

@@ -236,6 +236,6 @@ def _first_steps(
 
     for item in kolla_cinder.libvirt_steps(new, theirs, added, earlier):
         yield replace(item, after_deployment=True) if isinstance(item, Step) else item
-    for backend in new:
+    for backend in (item for item in new if not item.types):
         label = shlex.quote(f"volume_backend_name={backend.options['volume_backend_name']}")
         yield Step(f"Run `openstack volume type create {backend.name} --property {label}`.", after_deployment=True)
