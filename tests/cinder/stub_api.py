@@ -13,6 +13,7 @@ class StubApi:
     request: int = 200
     unknown_token: int = 401
     role: str = "service"
+    catalog: list | None = None
     passwords: list = field(default_factory=list)
 
     def application(self):
@@ -29,6 +30,7 @@ class StubApi:
     async def log_in(self, request):
         self.passwords.append((await request.json())["auth"]["identity"]["password"]["user"]["password"])
         token = {"expires_at": "2999-01-01T00:00:00Z", "roles": [{"name": self.role}]}
+        token |= {} if self.catalog is None else {"catalog": self.catalog}
         return web.json_response({"token": token}, status=self.login, headers={"X-Subject-Token": "valid"})
 
     async def zones(self, request):

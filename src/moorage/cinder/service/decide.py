@@ -12,7 +12,7 @@ from moorage.cinder.service.backends.decide import backends_projected, migration
 from moorage.cinder.service.backup.render import BackupFiles, backup_deployment, mounts_files
 from moorage.cinder.service.backup.status import backup_job_names, missing_host_mount, monitor_fault, storage_hold
 from moorage.cinder.service.connections import decide as decide_trials
-from moorage.cinder.service.health.verdict import request_failure
+from moorage.cinder.service.health.verdict import CATALOG_ENTRY_MISSING, request_failure
 from moorage.cinder.service.holds import invariants
 from moorage.cinder.service.pods import manifests
 from moorage.cinder.service.pods.network import held_egress, network_policy
@@ -24,6 +24,7 @@ from moorage.cinder.types.service import PROFILE
 from moorage.cinder.workload.availability import has_ready_pod
 from moorage.cinder.workload.baseline import annotation_of, baseline_of
 from moorage.cinder.workload.names import BACKUP, SCHEDULER, VOLUME
+from moorage.core import cron
 from moorage.core.conditions import find
 from moorage.core.edits import CHANGE_HELD_BACK, HeldChange
 from moorage.core.meta import JsonObject, is_terminating, text_at
@@ -32,7 +33,7 @@ from moorage.core.secret_data import SecretFault
 from moorage.openstack import releases, workloads
 from moorage.openstack.external.autoscaling import autoscaled
 from moorage.openstack.external.rules import feature_problem, feature_rule, is_autoscaled, prerequisite
-from moorage.openstack.jobs import JobReasons, job_state
+from moorage.openstack.jobs import RETRY_SECONDS, JobReasons, job_state
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, PDB, SECRET, SERVICE
 from moorage.openstack.lost_lines import lost_network_policy
 from moorage.openstack.pods import API
@@ -97,7 +98,24 @@ def registered(state: CinderState) -> RuleResult:
     if job is None:
         return Satisfied("BootstrapNotRequired")
     reasons = JobReasons("BootstrapInProgress", "BootstrapFailed", _POLL)
-    return state.job_step("Bootstrap", job, reasons) or Satisfied("BootstrapComplete")
+    return state.job_step("Bootstrap", job, reasons) or _register_again(state) or Satisfied("BootstrapComplete")
+
+
+def _register_again(state: CinderState) -> Plan | Waiting | None:
+    """Repeat the completed Job if the catalog has lost its entry.
+
+    That happens at most once a minute, because the probe may predate the Job, or the Job may not be the repair.
+    """
+    fault = next((check for check in state.probed if check.reason == CATALOG_ENTRY_MISSING), None)
+    job = state.owned(JOB, manifests.BOOTSTRAP)
+    if fault is None or job is None:
+        return None
+
+    completed = cron.moment(text_at(job, "status", "completionTime"))
+    delay = RETRY_SECONDS - (state.now - completed).total_seconds() if completed else 0.0
+    if delay > 0:
+        return Waiting(fault.reason, fault.message, after=delay)
+    return Plan("Bootstrap", (Remove(JOB, job, "Foreground"),))
 
 
 def release_fault(state: CinderState) -> Stalled | None:

@@ -64,7 +64,8 @@ REASONS: Final = {
         *_REFUSED, *features.DATABASE_REASONS, *TRIAL_REASONS, trial.TESTING,
     ),
     "BootstrapReady": (
-        "BootstrapComplete", "BootstrapNotRequired", "BootstrapInProgress", "BootstrapFailed", *_REFUSED,
+        "BootstrapComplete", "BootstrapNotRequired", "BootstrapInProgress", "BootstrapFailed", "CatalogEntryMissing",
+        *_REFUSED,
     ),
     "SchedulerReady": ("SchedulerReady", "WaitingForScheduler", *_REFUSED),
     "DeploymentReady": ("DeploymentReady", "WaitingForDeployment", *_REFUSED),

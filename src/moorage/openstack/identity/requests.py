@@ -88,6 +88,9 @@ class Caller:
     async def own_role_ids(self) -> tuple[str, ...]:
         return (await self._token()).role_ids
 
+    async def own_endpoints(self) -> frozenset[tuple[str, str, str]] | None:
+        return (await self._token()).endpoints
+
     async def own_holder(self) -> JsonObject:
         return (await self._token()).holder
 
@@ -219,6 +222,7 @@ class Caller:
             tuple(str(role.get("name")) for role in _items(token, "roles")),
             {name: token[name] for name in ("user", "project", "domain", "system") if name in token},
             tuple(str(role.get("id")) for role in _items(token, "roles")),
+            _endpoints(token) if "catalog" in token else None,
         )
 
     def _credentials(self) -> JsonObject:
@@ -251,6 +255,14 @@ def member(response: JsonObject, name: str, *required: str) -> JsonObject:
 
 def _items(page: JsonObject, collection: str) -> list[JsonObject]:
     return [item for item in page.get(collection) or [] if isinstance(item, dict)]
+
+
+def _endpoints(token: JsonObject) -> frozenset[tuple[str, str, str]]:
+    return frozenset(
+        (str(service.get("type")), str(endpoint.get("interface")), str(endpoint.get("region_id")))
+        for service in _items(token, "catalog")
+        for endpoint in _items(service, "endpoints")
+    )
 
 
 def _owner_ids(token: JsonObject) -> tuple[str, ...]:

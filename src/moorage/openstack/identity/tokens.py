@@ -56,6 +56,8 @@ class Token:
     holder: JsonObject = field(default_factory=dict, compare=False)
     """The user and the scope, as in the login's response."""
     role_ids: tuple[str, ...] = ()
+    endpoints: frozenset[tuple[str, str, str]] | None = None
+    """The service type, interface and region of each entry in its catalog, or None if it has no catalog."""
 
 
 @dataclass

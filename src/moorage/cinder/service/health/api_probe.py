@@ -13,6 +13,7 @@ from moorage.cinder.service.config.conf import AUTHTOKEN
 from moorage.cinder.service.connections.credentials import password_digest
 from moorage.cinder.service.health.verdict import (
     API_REQUEST,
+    CATALOG_ENTRY_MISSING,
     LOGIN_REFUSED,
     ROLE_MISSING,
     VALIDATION_FAILED,
@@ -20,7 +21,7 @@ from moorage.cinder.service.health.verdict import (
     logs_command,
     reached_targets,
 )
-from moorage.cinder.service.pods.manifests import BOOTSTRAP
+from moorage.cinder.service.pods.manifests import BOOTSTRAP, DEFAULT_REGION
 from moorage.cinder.service.state import CinderState
 from moorage.cinder.types.service import KIND, PROFILE, Cinder
 from moorage.cinder.workload.availability import STARTING, has_ready_pod, is_rolling_out
@@ -148,7 +149,7 @@ def _request_probe(
     return Probe(
         API_REQUEST,
         request.run,
-        inputs=baseline,
+        inputs=(baseline, cinder.spec.bootstrap is None),
         target=login.url,
         credential=Credential((login.url, login.user_domain, login.user), (cinder.key, revision), revision),
     )
@@ -177,6 +178,7 @@ class _Request:
         try:
             token = await keystone.own_token()
             roles = await keystone.own_roles()
+            endpoints = await keystone.own_endpoints()
         except Unauthorized:
             message = (
                 f'Cinder cannot validate tokens, because Keystone refuses the login of "{login.user}" to project'
@@ -196,7 +198,27 @@ class _Request:
             )
             return self._result(Result.FAILED, ROLE_MISSING, message)
 
-        return self._judge(await self._status(token.reveal()))
+        check = self._judge(await self._status(token.reveal()))
+        return (check.passed and self._catalog_fault(endpoints)) or check
+
+    def _catalog_fault(self, endpoints: frozenset[tuple[str, str, str]] | None) -> Check | None:
+        """Report the endpoints that the bootstrap Job has registered, and that the token's catalog lacks."""
+        spec = self.cinder.spec
+        if spec.bootstrap is None or endpoints is None:
+            return None
+
+        region = spec.region or DEFAULT_REGION
+        missing = [name for name in ("internal", "public") if ("block-storage", name, region) not in endpoints]
+        if not missing:
+            return None
+
+        message = (
+            f"Keystone's catalog has no {' or '.join(missing)} block-storage endpoint in {region}, so clients cannot"
+            " find Cinder. Moorage registers it again. If this persists, enable the service and its endpoints in"
+            " Keystone, or remove spec.bootstrap to manage the catalog yourself"
+        )
+        command = "openstack endpoint list --service block-storage"
+        return replace(self._result(Result.FAILED, CATALOG_ENTRY_MISSING, message), next_command=command)
 
     def _route_to_keystone(self) -> Servers | None:
         """Choose the route by which the operator reaches the Keystone URL, which comes from a user.

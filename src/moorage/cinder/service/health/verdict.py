@@ -19,6 +19,7 @@ LOGIN_REFUSED: Final = "ServiceUserRefused"
 ROLE_MISSING: Final = "ServiceRoleMissing"
 VALIDATION_FAILED: Final = "TokenValidationFailed"
 VALIDATION_UNAVAILABLE: Final = "TokenValidationUnavailable"
+CATALOG_ENTRY_MISSING: Final = "CatalogEntryMissing"
 _DRAINED: Final = (Fit.DISABLED, Fit.FROZEN)
 _SHARED_FAULTS: Final = ("DatabaseUnavailable", "BrokerUnreachable", "BrokerLoginRefused")
 """What the monitors of the volume services report about the Cinder's own servers."""
@@ -38,7 +39,7 @@ def checks(state: CinderState) -> tuple[Check, ...]:
 def request_failure(state: CinderState) -> Check | None:
     """The probe's result, if it shows that the API fails for users."""
     check = next((item for item in state.probed if item.name == API_REQUEST), None)
-    if check is None or not check.fails:
+    if check is None or not check.fails or check.reason == CATALOG_ENTRY_MISSING:
         return None
 
     was_reached = reached_targets(state.cinder).get(API_REQUEST) == check.target

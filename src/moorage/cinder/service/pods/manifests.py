@@ -19,7 +19,7 @@ DB_SYNC: Final = "db-sync"
 DB_MIGRATE: Final = "db-migrate"
 DB_PURGE: Final = "db-purge"
 BOOTSTRAP: Final = "bootstrap"
-_DEFAULT_REGION: Final = "RegionOne"
+DEFAULT_REGION: Final = "RegionOne"
 
 
 def api(cinder: Cinder, baseline: Baseline) -> JsonObject:
@@ -100,7 +100,7 @@ def bootstrap(cinder: Cinder, baseline: Baseline, password: PasswordRef | None =
         "userDomain": user.user_domain_name,
         "project": user.project_name,
         "projectDomain": user.project_domain_name,
-        "region": spec.region or _DEFAULT_REGION,
+        "region": spec.region or DEFAULT_REGION,
         "internal": cinder.internal_endpoint,
         "public": cinder.public_endpoint,
         "marker": f"Managed by Moorage for Cinder {cinder.key}",
