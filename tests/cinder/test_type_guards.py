@@ -65,6 +65,12 @@ def test_pools_that_reach_the_other_filters(operation, name, specs, expected):
     assert candidates(properties) == expected
 
 
+def test_list_of_pools_marks_the_reserved_ones():
+    pools = type_guards.list_pools(lambda _: [{"name": pool.host, "capabilities": {}} for pool in POOLS], None)
+
+    assert [pool["capabilities"] for pool in pools] == [{type_guards.IS_RESERVED: True}, {}]
+
+
 def test_group_type_alone_excludes_no_pool():
     assert candidates({"request_spec": {}, "group_type": {}}) == ["fast", "slow"]
 

@@ -7,6 +7,7 @@ from datetime import UTC, datetime, timedelta
 from tests.fakes.keystone.permissive import FakeKeystone
 
 PREFIX = "/volume"
+PROJECT = "project-id"
 POOL = "cinder@a#a"
 TYPE = {"id": "type-id", "name": "fast", "extra_specs": {"volume_backend_name": "a"}}
 YESTERDAY = (datetime.now(UTC) - timedelta(days=1)).replace(tzinfo=None).isoformat()
@@ -33,6 +34,9 @@ class FakeCinder(FakeKeystone):
         self.backups = []
         """As a patched backup service lists them."""
         self.lists_backups = True
+        self.types = [TYPE]
+        self.details = {"snapshots": [], "backups": []}
+        self.unlisted_projects = set()
         self.catalog_type = "volumev3"
         self.services = [
             {"binary": binary, "host": host, "state": "up", "status": "enabled", "zone": "nova"}
@@ -46,6 +50,12 @@ class FakeCinder(FakeKeystone):
         return status, response
 
     def _read(self, path, query):
+        if path == "/projects":
+            return 200, {"projects": [{"id": PROJECT}]}
+        if path.startswith("/projects/"):
+            exists = path.removeprefix("/projects/") in self.unlisted_projects
+            return (200, {"project": {}}) if exists else (404, {"error": {"code": 404}})
+
         path = path.removeprefix(PREFIX)
         if path == "/volumes/detail":
             return self._volumes(query)
@@ -65,7 +75,8 @@ class FakeCinder(FakeKeystone):
         return 200, {
             "/os-services": {"services": self.services},
             "/scheduler-stats/get_pools": {"pools": pools},
-            "/types": {"volume_types": [TYPE]},
+            "/types": {"volume_types": self.types},
+            **{f"/{kind}/detail": {kind: items} for kind, items in self.details.items()},
             f"/types/{TYPE['id']}/encryption": self.encryption,
             "/types/default": {"volume_type": TYPE},
             "/backups": {"backups": [{"id": item["cinder_id"]} for item in self.backups[:1]]},
@@ -111,4 +122,5 @@ class FakeCinder(FakeKeystone):
         }
         if self.is_admin:
             volume |= {"os-vol-host-attr:host": POOL, "migration_status": None, "os-vol-mig-status-attr:name_id": None}
+            volume["os-vol-tenant-attr:tenant_id"] = PROJECT
         return volume | self.changed.get(number, {})

@@ -1,7 +1,7 @@
 """`moorage cinder audit` and `explain-volume` against a fake Cinder."""
 
 import pytest
-from tests.cinder.audit.fake_cinder import FakeCinder, volume_id
+from tests.cinder.audit.fake_cinder import TYPE, FakeCinder, volume_id
 from tests.cinder.audit.running import json_result, run
 from tests.fakes.keystone.permissive import PASSWORD, serving
 
@@ -32,7 +32,7 @@ def test_a_healthy_cinder_has_no_finding_and_gets_no_write(fake, cinder):
 
     assert (status, report["findings"], report["complete"], unchecked(report)) == (0, [], True, [])
     assert [request for request in fake.requests if not request.startswith("GET")] == ["POST /auth/tokens"]
-    assert report["requests"] == 8
+    assert report["requests"] == 10
 
 
 def test_paging_survives_a_deleted_marker(fake, cinder):
@@ -53,7 +53,7 @@ def test_unseen_pools_never_give_a_clean_report(fake, cinder, response, exit_sta
 
     status, report = cinder("audit", "--fail-on", "never")
 
-    assert (status, report["complete"], unchecked(report)) == (exit_status, False, ["pools", "types"])
+    assert (status, report["complete"], unchecked(report)) == (exit_status, False, ["pools", "types", "privacy"])
     assert not report["findings"]
     assert PASSWORD not in str(report)
 
@@ -63,8 +63,38 @@ def test_a_list_of_one_project_is_not_taken_for_the_cloud(fake, cinder):
 
     status, report = cinder("audit")
 
-    assert (status, unchecked(report)) == (2, ["pools", "types", "volumes"])
+    assert (status, unchecked(report)) == (2, ["pools", "types", "volumes", "privacy", "projects"])
     assert cinder("explain-volume", volume_id(1))[1]["result"] == "not-checked"
+
+
+def test_data_of_a_deleted_project_is_found(fake, cinder):
+    fake.unlisted_projects = {"of-another-domain"}
+    for number, project in enumerate(("a", "of-another-domain")):
+        fake.changed[number] = {"os-vol-tenant-attr:tenant_id": project}
+    fake.details["snapshots"] = [{"id": "1", "os-extended-snapshot-attributes:project_id": "b"}]
+    fake.details["backups"] = [{"id": "1", "os-backup-project-attr:project_id": "c"}]
+
+    found = [(item["id"], item["object"]) for item in cinder("audit")[1]["findings"]]
+
+    assert found == [("project-deleted", f"project {id}") for id in "abc"]
+
+
+@pytest.mark.parametrize("response", [(403, {"error": {"code": 403}}), (404, None), (500, None)])
+def test_project_that_cannot_be_read_is_not_called_deleted(fake, cinder, response):
+    fake.changed[1] = {"os-vol-tenant-attr:tenant_id": "a"}
+    answer(fake, "/projects/a", response)
+
+    _, report = cinder("audit")
+
+    assert (report["findings"], report["complete"], unchecked(report)) == ([], False, ["projects"])
+
+
+def test_public_type_on_a_private_backend_is_found(fake, cinder):
+    fake.types = [TYPE | {"is_public": False}, {"id": "d", "name": "__DEFAULT__", "extra_specs": {}, "is_public": True}]
+
+    found = [(item["id"], item["object"]) for item in cinder("audit")[1]["findings"]]
+
+    assert found == [("private-backend-open", "type __DEFAULT__")]
 
 
 def test_recent_operations_are_named_as_unjudged(fake, cinder):

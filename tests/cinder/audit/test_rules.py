@@ -9,9 +9,11 @@ from moorage.cinder.audit import backup_checks, image_checks
 from moorage.cinder.audit.checks import find_faults
 from moorage.cinder.audit.findings import KINDS, Action
 from moorage.cinder.audit.placement import Request, causes, place
+from moorage.cinder.audit.private_backends import public_types
 from moorage.cinder.audit.snapshot import STARTED_AT, Pool, Service, Snapshot, Usage, VolumeType
 from moorage.cinder.audit.volume import Volume
 from moorage.cinder.scripts.patches import report_backups, report_facts, size_guards
+from moorage.cinder.scripts.patches.type_guards import IS_RESERVED, REMOVED
 
 NOW = datetime.now(UTC)
 POOL = "cinder@a#a"
@@ -105,6 +107,36 @@ def test_the_closest_pool_gives_the_cause(size, expected):
     snapshot.pools.append(Pool("cinder@b#b", CAPABILITIES | {"volume_backend_name": "b"}))
 
     assert [*causes(place(snapshot, Request(snapshot.types[0], size)))] == expected
+
+
+NAMES_A = {"volume_backend_name": "a"}
+PRIVATE = VolumeType("p", "nvme", NAMES_A, is_public=False)
+PUBLIC = VolumeType("s", "standard", NAMES_A)
+STOCK = VolumeType("d", "__DEFAULT__", {})
+CLOSED = PRIVATE._replace(extra_specs=NAMES_A | {REMOVED: "true"})
+RESERVED = {IS_RESERVED: True, STARTED_AT: ""}
+
+
+@pytest.mark.parametrize(
+    ("types", "pool", "expected"),
+    [
+        ([PRIVATE, STOCK], {}, ["type __DEFAULT__"]),
+        ([PRIVATE, STOCK._replace(extra_specs={"volume_backend_name": "b"})], {}, []),
+        ([PRIVATE, PUBLIC, STOCK], {}, []),
+        ([CLOSED, STOCK], {}, []),
+        ([PRIVATE, PUBLIC, STOCK], RESERVED, ["type standard"]),
+    ],
+)
+def test_public_types_on_private_backends(types, pool, expected):
+    assert [finding.object for finding in public_types(cinder(pool=pool, types=types))] == expected
+
+
+@pytest.mark.parametrize("volume_type", [STOCK, CLOSED])
+def test_closed_type_or_backend_is_a_cause_but_no_fault(volume_type):
+    snapshot = cinder(pool=RESERVED, types=[volume_type])
+
+    assert [*causes(place(snapshot, Request(volume_type)))] == ["closed"]
+    assert find_faults(snapshot) == []
 
 
 def test_the_reference_lists_every_finding_and_repair():

@@ -26,6 +26,7 @@ from tests.e2e.cloud import condition, holds
 from tests.real.mariadb import CLIENT
 from tests.real.process import TICK
 
+from moorage.core.health import PROBE_AT, health_of
 from moorage.core.meta import key_of
 from moorage.core.secret_data import secret_data
 from moorage.demo.openstack import log_in_as_admin
@@ -164,6 +165,9 @@ async def test_private_backend_takes_only_its_own_types(deployment, api):
     refused = await team.new_volume()
     assert (backend_of(kept), refused["status"]) == ("flash", "error")
 
+    _, explanation = deployment.openstack.moorage("explain-volume", refused["id"])
+    assert "closed" in [cause["id"] for cause in explanation["causes"]]
+
     await team.member("POST", f"/volumes/{kept['id']}/action", {"os-retype": {"new_type": "__DEFAULT__"}})
     assert (await team.settled(kept["id"]))["volume_type"] == "nvme"
 
@@ -223,6 +227,41 @@ async def test_volume_types_are_repaired_and_closed_and_foreign_ones_are_kept(ap
 
     await api.detach("tape")
     assert await team.type_named("foreign") == foreign
+
+
+@pytest.mark.acceptance
+async def test_audit_finds_an_open_private_backend_and_the_data_of_a_deleted_project(deployment, api):
+    team = await Team.create(api, "departed")
+    await api.attach("by-hand", "rbd", deployment.pool("backups", "backup"))
+    deployment.openstack("volume", "type", "create", "--private", "--property", "volume_backend_name=by-hand", "own")
+    await api.up("by-hand")
+
+    volume = await team.new_volume()
+    await team.member("POST", "/snapshots", {"snapshot": {"volume_id": volume["id"]}})
+    await team.member("POST", "/backups", {"backup": {"volume_id": volume["id"]}})
+    await team.settled(volume["id"])
+    deployment.openstack("project", "delete", team.project)
+
+    found = {(item["id"], item["object"]): item for item in deployment.openstack.moorage("audit")[1]["findings"]}
+    assert ("private-backend-open", "type __DEFAULT__") in found
+    assert found["project-deleted", f"project {team.project}"]["message"].endswith("1 volume, 1 snapshot, 1 backup")
+
+    await api.detach("by-hand", stranding=["by-hand"])
+
+
+@pytest.mark.acceptance
+async def test_deleted_endpoints_are_registered_again(deployment, api):
+    def endpoints():
+        return [row for row in deployment.openstack.json("endpoint", "list") if row["Service Type"] != "identity"]
+
+    before = endpoints()
+    deployment.openstack("endpoint", "delete", *(row["ID"] for row in before))
+
+    await api.client.patch(CINDER, api.key("cinder"), {"metadata": {"annotations": {PROBE_AT: "catalog"}}})
+    await api.until(CINDER, "cinder", lambda obj: health_of(obj).reason == "CatalogEntryMissing", 60)
+    await api.until(CINDER, "cinder", lambda obj: holds("Ready")(obj) and not health_of(obj).is_failing, 180)
+
+    assert len(endpoints()) == len(before) == 4
 
 
 @pytest.mark.acceptance

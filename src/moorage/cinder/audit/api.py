@@ -27,6 +27,7 @@ class VolumeApi(CloudSession):
 
     def __init__(self, region: CloudRegion) -> None:
         super().__init__(region)
+        self.region = region
         self.url = self._endpoint(region)
 
     @property

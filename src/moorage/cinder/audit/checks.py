@@ -106,6 +106,9 @@ def types(snapshot: Snapshot) -> Iterator[Finding]:
 
     for volume_type in snapshot.types or ():
         for fit, reason in causes(place(snapshot, Request(volume_type))).items():
+            if fit is Fit.CLOSED:
+                continue  # as declared
+
             repair = repair_type(snapshot, volume_type, fit)
             yield _TYPE_FINDINGS[fit].found(f"type {volume_type.name}", reason, repair)
 

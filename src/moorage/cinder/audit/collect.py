@@ -74,7 +74,10 @@ class Collector:
     def read_volumes(self) -> None:
         with self.reading("volumes"):
             usage: dict[str, Usage] = defaultdict(Usage)
-            for volume in map(volume_from, self.all_volumes()):
+            for item in self.all_volumes():
+                self.snapshot.count_owned(item.get("os-vol-tenant-attr:tenant_id"), "volumes")
+
+                volume = volume_from(item)
                 used = usage[volume.pool]
                 used.volumes += 1
                 used.gib += volume.size
@@ -178,7 +181,7 @@ def _with_start(service: Service, pools: list[Pool]) -> Service:
 
 
 def type_from(item: JsonObject) -> VolumeType:
-    return VolumeType(item["id"], item["name"], dict(item["extra_specs"] or {}))
+    return VolumeType(item["id"], item["name"], dict(item["extra_specs"] or {}), item.get("is_public", True))
 
 
 def time_from(text: str) -> datetime:

@@ -51,6 +51,9 @@ BACKUP_METADATA_MISSING = KINDS.broken(
     "backup-metadata-missing", "A backup on Ceph has its data, but not the record of its volume"
 )
 
+PRIVATE_BACKEND_OPEN = KINDS.verify(
+    "private-backend-open", "A public type, such as `__DEFAULT__`, reaches a backend whose other types are private"
+)
 SERVICE_DISABLED = KINDS.verify("service-disabled", "A service is up and disabled")
 SERVICE_FROZEN = KINDS.verify("service-frozen", "A backend is frozen")
 POOL_NEARLY_FULL = KINDS.verify(
@@ -69,6 +72,7 @@ IMAGE_OF_OTHER_BACKEND = KINDS.verify(
 IMAGE_UNKNOWN = KINDS.verify("image-unknown", "An image belongs to no volume")
 BACKUP_DATA_UNKNOWN = KINDS.verify("backup-data-unknown", "The backup target has data that belongs to no backup")
 
+PROJECT_DELETED = KINDS.stale("project-deleted", "Volumes, snapshots or backups belong to a deleted project")
 VOLUME_NOT_PLACED = KINDS.stale("volume-not-placed", "A volume went to `error` before it reached a backend")
 SERVICE_DEAD = KINDS.stale("service-dead", "A service is down, but is replaced, or disabled and without volumes")
 IMAGE_OF_DELETED_VOLUME = KINDS.stale(

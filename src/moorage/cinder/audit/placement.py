@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from enum import StrEnum
 from typing import Final, NamedTuple
 
+from moorage.cinder.scripts.patches.type_guards import REMOVED, STOCK_DEFAULT, names_backend
 from moorage.core.listing import join_limited
 from moorage.openstack.audit.findings import Gap
 
@@ -19,6 +20,7 @@ class Fit(StrEnum):
     BACKEND_NAME = "backend-name"
     EXTRA_SPEC = "extra-spec"
     ZONE = "zone"
+    CLOSED = "closed"
     TOO_LARGE = "too-large"
     OVERSUBSCRIBED = findings.POOL_OVERSUBSCRIBED.id
     FULL = findings.POOL_FULL.id
@@ -29,6 +31,7 @@ class Fit(StrEnum):
     NO_BACKEND = "no-backend"
 
 
+MISMATCHES: Final = (Fit.BACKEND_NAME, Fit.EXTRA_SPEC, Fit.ZONE, Fit.CLOSED)
 LACKS_ROOM: Final = (Fit.TOO_LARGE, Fit.OVERSUBSCRIBED, Fit.FULL)
 UNAVAILABLE: Final = (Fit.UNREACHABLE, Fit.DISABLED, Fit.FROZEN, Fit.DOWN, Fit.NO_BACKEND)
 
@@ -52,6 +55,10 @@ def place(snapshot: Snapshot, request: Request) -> list[Placement]:
     return sorted([*listed, *unlisted])
 
 
+def fit_on(snapshot: Snapshot, request: Request, pool: Pool) -> Fit:
+    return next(_on_pool(snapshot, request, pool)).fit
+
+
 def causes(placements: Sequence[Placement]) -> dict[Fit, str]:
     """Explain why no pool fits, from the pools that came closest. The result is empty if one fits."""
     found = {placement.fit for placement in placements}
@@ -60,7 +67,7 @@ def causes(placements: Sequence[Placement]) -> dict[Fit, str]:
     if not found:
         return {Fit.NO_BACKEND: "Cinder has no volume service"}
 
-    closest = found.intersection(LACKS_ROOM) or found & {Fit.ZONE} or found & {Fit.EXTRA_SPEC}
+    closest = found.intersection(LACKS_ROOM) or found & {Fit.CLOSED} or found & {Fit.ZONE} or found & {Fit.EXTRA_SPEC}
     # The capabilities of an unavailable backend are unknown, so it might have taken the volume.
     relevant = closest | found.intersection(UNAVAILABLE) or found
     return {
@@ -125,6 +132,11 @@ def _on_pool(snapshot: Snapshot, request: Request, pool: Pool) -> Iterator[Place
 
     if reason := _zone_mismatch(request, snapshot.services_of(backend_of(pool.name))):
         yield Placement(pool.name, Fit.ZONE, reason)
+
+    if REMOVED in specs and pool.is_run_by_moorage:
+        yield Placement(pool.name, Fit.CLOSED, "the type was removed from spec.volumeTypes")
+    if pool.is_reserved and (request.type.name == STOCK_DEFAULT or not names_backend(specs, pool.backend_name)):
+        yield Placement(pool.name, Fit.CLOSED, "the backend has only private types, and takes no other")
 
     yield room_for(snapshot, pool, request.size, is_thin=specs.get("provisioning:type") != "thick")
 

@@ -6,7 +6,7 @@ from typing import Final
 from moorage.openstack.audit.findings import Finding, Gap, Result
 from moorage.openstack.audit.report import AuditReport
 
-from . import backup_checks, checks, image_checks
+from . import backup_checks, checks, image_checks, private_backends, projects
 from .collect import Collector
 from .findings import KINDS
 from .placement import unevaluated_filters
@@ -18,6 +18,8 @@ _CHECKS: Final = {
     "pools": (checks.pools, ("pools", "services", "volumes"), "every pool that the scheduler lists has room"),
     "types": (checks.types, ("types", "pools", "services", "volumes"), "every type has a pool with room"),
     "volumes": (checks.volumes, ("volumes", "services"), "no volume has failed, is stuck or lacks a service"),
+    "privacy": (private_backends.public_types, ("types", "pools"), "no public type reaches a private backend"),
+    "projects": (projects.abandoned_data, ("volumes", projects.PART), "no deleted project has left data"),
 }
 """The rule, the parts of the snapshot that it needs, and the meaning of a clean result."""
 
@@ -31,6 +33,7 @@ def audit(collector: Collector, *, with_storage: bool = False) -> AuditReport:
     if with_storage and not snapshot.gaps:
         read_storage(collector)
         backup_checks.read_backups(collector)
+    projects.read_projects(collector)
 
     findings: list[Finding] = []
     results = {}
@@ -51,7 +54,7 @@ def audit(collector: Collector, *, with_storage: bool = False) -> AuditReport:
 
     if with_storage:
         findings += differences
-        unread = [gap for gap in snapshot.gaps if gap.object != backup_checks.PART]
+        unread = [gap for gap in snapshot.gaps if gap.object not in (backup_checks.PART, projects.PART)]
         results["storage"] = _result(differences, unread + limits, "the images match the database")
 
         faults, results["backups"] = _check_backups(snapshot)

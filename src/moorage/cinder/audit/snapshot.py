@@ -4,11 +4,13 @@ A backend is named `HOST@SECTION`, and a pool `HOST@SECTION#POOL`. In an active-
 cluster replaces that of the host.
 """
 
+from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any, Final, NamedTuple
 
+from moorage.cinder.scripts.patches.type_guards import IS_RESERVED
 from moorage.openstack.audit.findings import Gap
 
 from .backups import Target
@@ -57,11 +59,21 @@ class Pool(NamedTuple):
     def is_run_by_moorage(self) -> bool:
         return STARTED_AT in self.capabilities
 
+    @property
+    def backend_name(self) -> str:
+        return str(self.capabilities.get("volume_backend_name"))
+
+    @property
+    def is_reserved(self) -> bool:
+        """Whether Moorage's scheduler keeps it for the types that name it."""
+        return IS_RESERVED in self.capabilities
+
 
 class VolumeType(NamedTuple):
     id: str
     name: str
     extra_specs: Mapping[str, str | None]
+    is_public: bool = True
 
 
 @dataclass(slots=True)
@@ -95,12 +107,19 @@ class Snapshot:
     usage: dict[str, Usage] | None = None
     """By the pool that each volume names."""
     unsettled: list[Volume] = field(default_factory=list)
+    owned: dict[str, Counter[str]] = field(default_factory=dict)
+    """The numbers of volumes, snapshots and backups, by project ID."""
+    deleted_projects: list[str] = field(default_factory=list)
     storage: Storage | None = None
     backup_target: Target | None = None
     gaps: list[Gap] = field(default_factory=list)
     client: Client = field(default_factory=Client)
     assumes_stopped: bool = False
     """The user has confirmed that the unfinished operation no longer runs."""
+
+    def count_owned(self, project: str | None, kind: str) -> None:
+        if project:
+            self.owned.setdefault(project, Counter())[kind] += 1
 
     def is_cluster(self, backend: str) -> bool:
         return any(service.cluster == backend for service in self.services_of(backend))

@@ -20,6 +20,7 @@ def command(
     """Find unusable types, pools and volumes in any Cinder.
 
     Reports types that no pool can place, exhausted capacity, dead or disabled services, and stuck or stranded volumes.
+    It also finds the data of deleted projects, and public types that reach a private backend.
     It needs an administrator and no cluster, and writes nothing.
 
     Example:  moorage cinder audit --os-cloud production

@@ -12,6 +12,7 @@ from .commands import openstack
 
 _POOL_ADVICE: Final = {
     Fit.ZONE: "Choose another availability zone, or correct the type or the backend's backend_availability_zone",
+    Fit.CLOSED: "Choose another type, or declare this one in a backend's spec.volumeTypes",
     Fit.TOO_LARGE: "Create a smaller volume, or add storage",
     Fit.OVERSUBSCRIBED: "Add storage, delete or move volumes, or raise the backend's max_over_subscription_ratio",
     Fit.FULL: "Add storage or raise the pool's quota. Do that first, because deletions can fail on full storage",

@@ -357,6 +357,7 @@ PATCHES = (
             "scheduler": [
                 _READS_RECORDS,
                 wrap("cinder.scheduler.host_manager:HostManager.get_filtered_backends", type_guards.filter_by_type),
+                wrap("cinder.scheduler.host_manager:HostManager.get_pools", type_guards.list_pools),
             ],
         },
         guards_data=True,

@@ -21,6 +21,9 @@ DEFAULT = "default-type"
 BACKEND_NAME_KEYS = ("volume_backend_name", "capabilities:volume_backend_name")
 REMOVED = "moorage:removed"
 """The extra spec of a type that is no longer declared. The scheduler's own filters ignore a key with a prefix."""
+IS_RESERVED = "moorage_reserved"
+"""The capability by which the audit knows the pools of a reserved backend."""
+STOCK_DEFAULT = "__DEFAULT__"
 _IN_PLACE = ("extend_volume", "create_snapshot", "manage_existing_snapshot")
 """The operations on a volume that stays where it is."""
 
@@ -39,7 +42,7 @@ def filter_by_type(
         return []
 
     reserved = {record.key for record in _records(RESERVED)}
-    is_fallback = volume_type.get("name") in ("__DEFAULT__", import_module("oslo_config.cfg").CONF.default_volume_type)
+    is_fallback = volume_type.get("name") in (STOCK_DEFAULT, import_module("oslo_config.cfg").CONF.default_volume_type)
 
     def is_allowed(pool: Any) -> bool:
         if pool.host.partition("#")[0] not in reserved:
@@ -47,6 +50,16 @@ def filter_by_type(
         return not is_fallback and names_backend(specs, pool.volume_backend_name)
 
     return run_filters(manager, [*filter(is_allowed, backends)], filter_properties, filter_class_names)
+
+
+def list_pools(list_plain: Function, manager: Any, *args: Any, **kwargs: Any) -> Any:
+    pools = list_plain(manager, *args, **kwargs)
+
+    reserved = {record.key for record in _records(RESERVED)}
+    for pool in pools:
+        if pool["name"].partition("#")[0] in reserved:
+            pool["capabilities"] = {**pool["capabilities"], IS_RESERVED: True}
+    return pools
 
 
 def names_backend(specs: Mapping[str, str | None], backend: str) -> bool:

@@ -6,9 +6,10 @@ from datetime import datetime
 from typing import Final
 
 from moorage.cinder.audit.checks import find_faults, types
-from moorage.cinder.audit.placement import Fit, Request, place
+from moorage.cinder.audit.placement import MISMATCHES, Request, place
 from moorage.cinder.audit.snapshot import SCHEDULER_BINARY, VOLUME_BINARY, Client, Pool, Service, Snapshot
 from moorage.cinder.audit.volume import backend_of
+from moorage.cinder.backend.overlaps import declared_types
 from moorage.cinder.service.backends.attached import AttachedBackend
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.diagnosis import Inventory
@@ -18,7 +19,6 @@ from moorage.openstack.audit.findings import Finding
 _MAX_PLACEMENTS: Final = 2500
 """Types times backends. Beyond that, types are left to the audit, so that a reconcile stays short."""
 _TYPE_FILTERS: Final = ("CapabilitiesFilter", "AvailabilityZoneFilter")
-_MISMATCHES: Final = (Fit.BACKEND_NAME, Fit.EXTRA_SPEC, Fit.ZONE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,12 +57,14 @@ def cinder_findings(
         return CinderFindings(found)
 
     default = (cinder.spec.extra_config or {}).get("DEFAULT", {}).get("default_volume_type", "__DEFAULT__")
+    declares_default = any(item.get("default") for backend in backends for item in declared_types(backend.stored))
     snapshot = Snapshot(
         now,
         services=own,
         pools=[_pool(service) for service in own if service.is_schedulable],
         types=[*inventory.types],
-        lacks_default_type=all(item.name.lower() != default.lower() for item in inventory.types),
+        lacks_default_type=not declares_default
+        and all(item.name.lower() != default.lower() for item in inventory.types),
     )
     return CinderFindings([*found, *types(snapshot)], frozenset(hosts - _selected_hosts(snapshot)))
 
@@ -89,4 +91,4 @@ def _pool(service: Service) -> Pool:
 
 def _selected_hosts(snapshot: Snapshot) -> set[str]:
     placements = (item for volume_type in snapshot.types or () for item in place(snapshot, Request(volume_type)))
-    return {backend_of(item.pool) for item in placements if item.fit not in _MISMATCHES}
+    return {backend_of(item.pool) for item in placements if item.fit not in MISMATCHES}
