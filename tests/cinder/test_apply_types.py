@@ -60,6 +60,13 @@ def test_omission_opens_neither_type_nor_backend(database, edit):
     assert is_reserved(database)
 
 
+def test_removed_list_leaves_an_open_backend_open(database):
+    apply(database, STANDARD)
+    apply(database)
+
+    assert not is_reserved(database)
+
+
 def test_written_false_opens_type_and_backend(database):
     apply(database, NVME)
     apply(database, {"name": "nvme", "private": False})

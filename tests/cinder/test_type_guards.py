@@ -71,8 +71,10 @@ def test_list_of_pools_marks_the_reserved_ones():
     assert [pool["capabilities"] for pool in pools] == [{type_guards.IS_RESERVED: True}, {}]
 
 
-def test_group_type_alone_excludes_no_pool():
+def test_only_a_group_may_lack_a_volume_type():
     assert candidates({"request_spec": {}, "group_type": {}}) == ["fast", "slow"]
+    assert candidates({"request_spec": {"operation": "create_group"}, "volume_type": {}}) == ["fast", "slow"]
+    assert candidates({"request_spec": {"operation": "create_volume"}, "volume_type": {}}) == ["slow"]
 
 
 @pytest.mark.parametrize(

@@ -165,6 +165,9 @@ async def test_private_backend_takes_only_its_own_types(deployment, api):
     refused = await team.new_volume()
     assert (backend_of(kept), refused["status"]) == ("flash", "error")
 
+    snapshot = (await team.member("POST", "/snapshots", {"snapshot": {"volume_id": kept["id"]}}))["snapshot"]
+    assert (await team.settled(snapshot["id"], "snapshot"))["status"] == "available"
+
     _, explanation = deployment.openstack.moorage("explain-volume", refused["id"])
     assert "closed" in [cause["id"] for cause in explanation["causes"]]
 

@@ -56,19 +56,19 @@ class Team:
         response = await self.member("POST", "/volumes", {"volume": {"size": 1, **fields}}, ANY_STATUS)
         return await self.settled(response["volume"]["id"]) if "volume" in response else None
 
-    async def settled(self, id):
-        volume = {}
+    async def settled(self, id, kind="volume"):
+        shown = {}
 
         async def has_settled():
-            volume.update((await self.admin("GET", f"/volumes/{id}"))["volume"])
-            return volume["status"].startswith(("available", "error"))
+            shown.update((await self.admin("GET", f"/{kind}s/{id}"))[kind])
+            return shown["status"].startswith(("available", "error"))
 
         await eventually(has_settled)
-        return volume
+        return shown
 
     async def delete(self, *volumes):
         for volume in volumes:
-            await self.member("DELETE", f"/volumes/{volume['id']}")
+            await self.member("DELETE", f"/volumes/{volume['id']}?cascade=true")
 
         async def are_gone():
             left = {item["id"] for item in (await self.member("GET", "/volumes"))["volumes"]}

@@ -33,10 +33,13 @@ def filter_by_type(
 ) -> Any:
     """Place no volume of a removed type, and keep a reserved backend for the types that name it."""
     operation = (filter_properties.get("request_spec") or {}).get("operation")
-    if operation in _IN_PLACE or "volume_type" not in filter_properties:  # a group's own type is filtered separately
+    volume_type = filter_properties.get("volume_type") or {}
+
+    # Cinder also runs the filters for a group's own type, and for the size of a group's copy.
+    is_for_group = "volume_type" not in filter_properties or (operation == "create_group" and not volume_type)
+    if operation in _IN_PLACE or is_for_group:
         return run_filters(manager, backends, filter_properties, filter_class_names)
 
-    volume_type = filter_properties["volume_type"] or {}
     specs = volume_type.get("extra_specs") or {}
     if REMOVED in specs:
         return []
