@@ -38,7 +38,7 @@ import asyncio, sys
 from pathlib import Path
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
-from moorage.node import Node
+from moorage.node.node import Node
 async def main():
     data = Path(sys.argv[1])
     async with Client(load_kubeconfig(str(data / "kubeconfig"))) as client:

@@ -5,13 +5,12 @@ It is built by tools/testbeds/conformance.py because Debian's 3.4 lacks progress
 
 import os
 import ssl
-import urllib.request
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from urllib.error import URLError
 
+from tests.real.http_probe import probe
 from tests.real.ports import free_port
 from tests.real.process import Command, Process, running
 
@@ -48,11 +47,8 @@ class Etcd:
 
 
 def healthy(url: str, context: ssl.SSLContext | None = None) -> bool:
-    try:
-        with urllib.request.urlopen(f"{url}/health", timeout=2, context=context) as response:
-            return b'"true"' in response.read()
-    except URLError, OSError:
-        return False
+    _, body = probe(f"{url}/health", timeout=2, context=context)
+    return '"true"' in body
 
 
 @contextmanager

@@ -15,14 +15,13 @@ import signal
 import sqlite3
 import subprocess
 import tempfile
-import urllib.request
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from urllib.error import URLError
 
+from tests.real.http_probe import probe
 from tests.real.ports import children, free_port
 from tests.real.process import Command, Process, running
 
@@ -148,11 +147,8 @@ def _database(root: RootFs, folder: Path, url: str, packages: Path | None = None
 
 
 def _responds(url: str) -> bool:
-    try:
-        with urllib.request.urlopen(url, timeout=10) as response:
-            return bool(response.status == 200)
-    except URLError, OSError:
-        return False
+    status, _ = probe(url, timeout=10)
+    return status == 200
 
 
 @contextmanager

@@ -3,7 +3,6 @@
 import base64
 import contextlib
 import ssl
-import urllib.request
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
@@ -20,6 +19,7 @@ from tests.fakes.idp import FakeIdp, ServiceProvider, fake_idp
 from tests.real.certificates import Authority
 from tests.real.database import NAME, Database
 from tests.real.gateway import gateway
+from tests.real.http_probe import probe
 from tests.real.ports import free_port
 from tests.real.process import poll
 
@@ -118,11 +118,8 @@ def content(secret: JsonObject, key: str) -> bytes:
 
 
 def _is_ready(port: int) -> bool:
-    try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/readyz", timeout=5) as response:
-            return bool(response.status == 200)
-    except OSError:
-        return False
+    status, _ = probe(f"http://127.0.0.1:{port}/readyz")
+    return status == 200
 
 
 @contextlib.contextmanager

@@ -228,7 +228,7 @@ class TestJwt:
         tokens = [
             jwt.encode(claims, None, "none"),
             jwt.encode(claims, None, "none", key_id),
-            jwt.encode(claims, "k" * 32, "HS256", key_id),
+            jwt.encode(claims, jwt.Key.load("k" * 32, "HS256"), "HS256", key_id),
             f"{signed.rpartition('.')[0]}.{other_signature}",
             await access_token(env, provider, PUBLIC_CLIENT),
         ]

@@ -51,7 +51,8 @@ class Api:
             with urllib.request.urlopen(request, timeout=60) as response:
                 return response.status, response.headers, json.loads(response.read() or b"null")
         except HTTPError as error:
-            return error.code, error.headers, json.loads(error.read() or b"null")
+            with error:
+                return error.code, error.headers, json.loads(error.read() or b"null")
         except RemoteDisconnected:
             return BAD_GATEWAY, {}, "no answer"
 

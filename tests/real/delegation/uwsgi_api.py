@@ -7,13 +7,13 @@ a test can choose which one serves a request.
 import json
 import os
 import signal
-import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
 import requests
+from tests.real import glance
 from tests.real.environments import ROOT
 from tests.real.ports import free_port
 from tests.real.process import Command, poll, running
@@ -84,7 +84,9 @@ def uwsgi_api(
     )
 
     addresses = [f"127.0.0.1:{free_port()}" for _ in range(workers)]
-    argv = [str(program(UWSGI, "uwsgi-plugin-python3")), "--virtualenv", sys.prefix, "--module", "api", "--need-app"]
+    # Debian's uWSGI embeds Debian's Python, and Glance's environment has keystonemiddleware for that version.
+    venv = str(glance.environment())
+    argv = [str(program(UWSGI, "uwsgi-plugin-python3")), "--virtualenv", venv, "--module", "api", "--need-app"]
     argv += ["--master", "--processes", str(workers), "--add-header", "Connection: close", *flags]
     for index, address in enumerate(addresses):
         argv += ["--http-socket", address, "--map-socket", f"{index}:{index + 1}"]

@@ -42,7 +42,7 @@ class OidcProvider:
     key: str
 
     def sign(self, claims):
-        return jwt.encode(claims, self.key, "RS256", {"kid": KEY_ID})
+        return jwt.encode(claims, jwt.Key.load(self.key, "RS256"), "RS256", {"kid": KEY_ID})
 
     async def device_tokens(self, browser, client, login):
         """Complete a device login, and return the token response."""

@@ -31,7 +31,6 @@ from moorage.keystone.backend.controller import CONTROLLER
 from moorage.keystone.backend.delivery.observe_files import mounted_secret
 from moorage.keystone.service.controller import build_controller
 from moorage.keystone.types.backend import KIND
-from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.openstack.kinds import DEPLOYMENT, NETWORK_POLICY, SECRET
 from moorage.openstack.workloads import allowed_ports
 from moorage.runtime.context import ReconcileContext
@@ -48,6 +47,7 @@ class HoldHarness:
     cluster: KeystoneHarness
     slapd: Directory
     binds: list[bytes] = field(default_factory=list)
+    backends: list[str] = field(default_factory=list)
     minutes: int = 0
 
     @asynccontextmanager
@@ -68,7 +68,8 @@ class HoldHarness:
             await reconcile_until_stable(build_controller(), ctx, self.cluster.key)
             while await self.cluster.node(ctx):
                 await reconcile_until_stable(build_controller(), ctx, self.cluster.key)
-            await reconcile_until_stable(CONTROLLER, ctx, KEY, events=self.cluster.events)
+            for name in self.backends:
+                await reconcile_until_stable(CONTROLLER, ctx, Key(KEY.namespace, name), events=self.cluster.events)
         return conditions(await self.backend())
 
     async def add(self, name: str, secret: str = "bind") -> None:
@@ -76,6 +77,7 @@ class HoldHarness:
         backend["spec"]["ldap"] |= {"suffix": CORP, "users": {"treeDN": f"ou=people,{CORP}"}, "pool": {"size": 3}}
         backend["spec"]["ldap"]["bindCredentialsSecretRef"] = {"name": secret}
         await self.cluster.put(KIND.resource, backend)
+        self.backends.append(name)
 
     async def backend(self) -> JsonObject:
         return await self.cluster.client.get(KIND.resource, KEY)
@@ -270,9 +272,8 @@ async def test_a_change_waits_for_a_slow_probe(env: HoldHarness, monkeypatch: py
     monkeypatch.setattr(ldap3.Connection, "bind", lambda *args, **options: release.wait(30) and bind(*args, **options))
     await env.edit(users={"filter": "(uid=u1)"})
     async with env.operator() as ctx:
-        ctx.wakers[KEYSTONE.resource] = lambda _key, _after: woken.set()
+        ctx.wakers[KIND.resource] = lambda _key, _after: woken.set()
         assert (await env.reconcile(ctx))["ConfigProjected"] == "False/WaitingForProjection"
-        ctx.probes.forget((KEYSTONE.resource, env.cluster.key))  # the Keystone's own probes enqueue it too
         woken.clear()
         release.set()
         async with asyncio.timeout(30):
