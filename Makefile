@@ -167,7 +167,7 @@ dist: .venv/.ready  ## build the wheels, the agent's file and the chart package 
 bench: .venv/.ready  ## measure speed and memory as ratios against other tools
 	@$(APT) $(PODS) slapd apache2-bin $(DATABASES) rabbitmq-server chromium
 	@$(UV) pip install -q --compile-bytecode --python .venv --require-hashes -r locks/bench.txt
-	@$(PY) tools/testbeds/conformance.py etcd kubernetes hydra peer-operator
+	@$(PY) tools/testbeds/conformance.py etcd kubernetes hydra peer-operator opentofu tofu-provider
 	@$(PY) -m bench
 
 docs: .tools/docs/.ready  ## build the searchable manual in site/ (SERVE=1 serves it on 127.0.0.1:8000)

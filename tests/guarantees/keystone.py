@@ -5,12 +5,14 @@ from copy import deepcopy
 
 from tests.keystone.clouds import Cloud, base_data, stub_cloud
 from tests.keystone.external.harness import NAMESPACE
+from tests.keystone.project.harness import Teams, add_services, entry
 from tests.keystone.service import federated
 from tests.keystone.stub_provider import StubProvider
 
 from moorage.core.meta import Key
 from moorage.keystone.types.backend import KIND as BACKEND_KIND
 from moorage.keystone.types.external import KIND as EXTERNAL_KIND
+from moorage.keystone.types.project import KIND as PROJECT_KIND
 from moorage.keystone.types.service import KIND as SERVICE_KIND
 from moorage.kube.resources import CONFIG_MAPS, DEPLOYMENTS, PVCS, SECRETS
 
@@ -280,7 +282,47 @@ class ExternalKeystone(InCloud):
         return b"password,token,openid" in (await self.harness.served_files())["keystone.conf"]
 
 
+class Project(InCloud):
+    kind = PROJECT_KIND
+    name = "optics"
+    is_external = True
+    external_spec = {"domainConfig": "API"}
+    faults = (
+        Typo("groups.1.backendRef.name", stops="the entry has left the backend that granted its role"),
+        Typo("volumeTypes.0", stops="the entry no longer names the type"),
+        Outage("cinder_down"),
+        API_DOWN,
+    )
+    exempt = {"keystoneRef": "it is immutable; the outages break the Keystone that it names"}
+    edits = {"groups.0.roles.1": None}
+    removed = frozenset({"staff: member"})
+
+    @property
+    def teams(self):
+        return Teams(self.harness)
+
+    async def populate(self):
+        add_services(self.cloud)
+        self.cloud.directory_groups = {"1": "staff", "2": "ops"}
+        await self.harness.attach_groups("corp", None)
+        groups = [entry("staff", "reader", "member"), entry("ops", "reader")]
+        await self.teams.declare(groups=groups, quotas={"volume": {"volumes": 5}}, volumeTypes=["nvme"])
+
+    async def served(self):
+        return deepcopy((self.teams.project(), self.teams.granted(), self.teams.openstack.access))
+
+    async def access(self):
+        return {f"{group}: {role}" for group, role, _ in self.teams.granted()}
+
+    async def data(self):
+        return {id: project["name"] for id, project in self.teams.keystone.projects.items()}
+
+    def cinder_down(self):
+        return self._failing("/block-storage/")
+
+
 SUBJECTS = (
+    Project,
     Keystone,
     KeystoneOnDatabaseServer,
     ExternalKeystone,

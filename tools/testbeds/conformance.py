@@ -204,7 +204,7 @@ SERVERS: dict[str, CondaPackages | GoModule | GoManifests] = {
     "gateway-api": GoManifests("gateway-api", "1.6.1", "sigs.k8s.io/gateway-api", "config/crd/standard"),
     "gitops": CondaPackages("gitops", "3.4.3", ("argocd-cli=3.4.3", "redis-server", "traefik=3.7")),
     # conda-forge has only release 1 of the provider.
-    "tofu-provider": GoModule(PROVIDER, "3.4.0", {PROVIDER: f"github.com/{PROVIDER}/{PROVIDER}/v3"}, UNOPTIMIZED),
+    "tofu-provider": GoModule(PROVIDER, "3.4.0", {PROVIDER: f"github.com/{PROVIDER}/{PROVIDER}/v3"}),
 }
 ON_REQUEST = (
     "reference",

@@ -7,10 +7,10 @@ from tests.conformance.edits.paths import spec_schema
 
 from moorage.app.systems import KINDS
 
-from . import delegation, identity_backends, pocketid, services
+from . import delegation, identity_backends, pocketid, projects, services
 from .fields import covers, declared_fields, omissions, written_fields
 
-MODULES = (delegation, identity_backends, pocketid, services)
+MODULES = (delegation, identity_backends, pocketid, projects, services)
 EXAMPLES = [example for module in MODULES for example in module.EXAMPLES]
 UNJUDGED = {kind: reasons for module in MODULES for kind, reasons in module.UNJUDGED.items()}
 

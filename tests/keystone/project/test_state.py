@@ -110,3 +110,18 @@ async def test_stale_state_with_only_projects_is_refused(site):
     site.state.write_bytes(earlier)
     with pytest.raises(RefusedError, match="stale"):
         await site.change("plan")
+
+
+async def test_plan_names_a_project_as_it_is_called_now(site):
+    backend = directory()
+    on_web = {"role": "member", "project": {"name": "web", "domainName": "Default"}}
+    backend["spec"]["groups"] = [{"name": "staff", "roleAssignments": [on_web]}]
+    site.cloud.federated.project("web", "default")
+    await site.apply(backend)
+    only_project(site)["name"] = "quantum"
+    site.cloud.federated.project("web", "default")
+
+    plan = await site.change("plan", status=4)
+
+    assert "- delete role member of group staff on project quantum" in plan
+    assert "+ create role member of group staff on project web" in plan

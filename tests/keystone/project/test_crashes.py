@@ -1,0 +1,85 @@
+"""The controllers converge after a crash at any write to Kubernetes or the cloud."""
+
+from contextlib import asynccontextmanager, suppress
+from itertools import count
+
+import pytest
+from tests.crashpoints import Fence, Killed, every_crash_point
+from tests.keystone.project.harness import PROJECTS, entry, opened
+
+pytestmark = pytest.mark.slow
+
+LIMITS = {"quotas": {"volume": {"gigabytes": 500}}, "volumeTypes": ["nvme"]}
+
+
+async def create(teams):
+    await teams.declare(**LIMITS)
+
+
+async def adopt(teams):
+    teams.add_project("optics", enabled=True)
+    await teams.declare(mode="Adopt")
+
+
+async def edit(teams):
+    await teams.apply(**LIMITS)
+    await teams.declare(name="photonics", groups=[entry("ops", "reader")], quotas={"compute": {"cores": 4}})
+
+
+async def retain(teams):
+    await teams.apply()
+    await teams.env.delete("optics", PROJECTS)
+
+
+async def delete(teams):
+    await teams.apply(deletionPolicy="Delete")
+    await teams.env.delete("optics", PROJECTS)
+
+
+async def restore(teams):
+    await teams.apply()
+    await teams.delete()
+    await teams.declare()
+
+
+async def snapshot(teams):
+    projects = teams.keystone.projects.values()
+    return {
+        "projects": [(project["name"], project["enabled"], project.get("tags")) for project in projects],
+        "roles": teams.granted(),
+        "limits": {service: limits for (service, _), limits in teams.openstack.limits.items() if limits},
+        "types": {name for name, _ in teams.openstack.access},
+        "reason": await teams.stored() and await teams.reason(),
+    }
+
+
+@pytest.mark.parametrize("step", [create, adopt, edit, retain, delete, restore])
+async def test_project_converges(tmp_path, step):
+    numbers = count()
+
+    @asynccontextmanager
+    async def fresh():
+        async with opened(tmp_path / str(next(numbers))) as teams:
+            await step(teams)
+            yield teams
+
+    async def drive(teams, fence):
+        await teams.env.settle(fence=fence)
+
+    assert await every_crash_point(fresh, drive, snapshot) > 0
+
+
+async def test_deletion_after_an_interrupted_creation_leaves_no_access(tmp_path):
+    for allowed in count():
+        fence = Fence(allowed)
+        async with opened(tmp_path / str(allowed)) as teams:
+            await teams.declare()
+            with suppress(Killed):
+                await teams.env.settle(fence=fence)
+
+            await teams.delete()
+
+            assert (await teams.stored(), teams.granted()) == (None, set()), allowed
+            assert not any(project["enabled"] for project in teams.keystone.projects.values()), allowed
+        if not fence.killed.is_set():
+            return

@@ -1,0 +1,97 @@
+"""Random edits, deletions and crashes of several projects, compared with what their files declare."""
+
+import random
+from contextlib import suppress
+from dataclasses import dataclass, field
+
+import pytest
+from tests.crashpoints import Fence, Killed
+from tests.keystone.project.harness import PROJECTS, entry
+
+TEAMS = ("optics", "quantum")
+ROLES = [(group, role) for group in ("staff", "ops") for role in ("member", "reader")]
+DEFAULT_VOLUMES = 10
+STEPS = 12
+
+
+@dataclass
+class Team:
+    """What one file declares. `id` is that of its project, which must never change."""
+
+    file: str
+    name: str
+    roles: list = field(default_factory=list)
+    volumes: int | None = None
+    has_type: bool = False
+    is_declared: bool = False
+    id: str | None = None
+
+    def edit(self, rng):
+        """A restored file is the one that was removed."""
+        if self.id and not self.is_declared:
+            return
+
+        self.name = rng.choice([self.file, f"{self.file}-lab"])
+        self.roles = rng.sample(ROLES, rng.randrange(len(ROLES)))
+        self.volumes = rng.choice([None, 3, 30])
+        self.has_type = rng.choice([True, False])
+
+    def spec(self):
+        groups = sorted({group for group, _ in self.roles})
+        return {
+            "name": self.name,
+            "groups": [entry(group, *(role for other, role in self.roles if other == group)) for group in groups],
+            "quotas": self.volumes and {"volume": {"volumes": self.volumes}},
+            "volumeTypes": ["nvme"] if self.has_type else None,
+        }
+
+    def granted(self):
+        return {(group, role) for group, role in self.roles if self.is_declared}
+
+
+def roles_of(teams, team):
+    return {(group, role) for group, role, project in teams.granted() if project.startswith(team.file)}
+
+
+def check(teams, team):
+    assert roles_of(teams, team) == team.granted()
+    if team.id is None:
+        return
+
+    project = teams.keystone.projects[team.id]
+    assert (project["name"], project["enabled"]) == (team.name, team.is_declared)
+    assert teams.limit("block-storage", "volumes", team.name) == (team.volumes or DEFAULT_VOLUMES)
+    assert (("nvme", team.id) in teams.openstack.access) == team.has_type
+
+
+@pytest.mark.parametrize(
+    "seed", [pytest.param(seed, marks=pytest.mark.slow if seed < 3 else pytest.mark.soak) for seed in range(40)]
+)
+async def test_cloud_follows_the_files(teams, seed):
+    rng = random.Random(seed)
+    model = [Team(file, file) for file in TEAMS]
+
+    for _ in range(STEPS):
+        before = {team.file: team.granted() for team in model}
+        for team in rng.sample(model, rng.randint(1, len(model))):
+            if team.is_declared and rng.random() < 0.3:
+                team.is_declared = False
+                await teams.env.delete(team.file, PROJECTS)
+            else:
+                team.edit(rng)
+                team.is_declared = True
+                await teams.declare(team.file, **team.spec())
+
+        with suppress(Killed):
+            await teams.env.settle(fence=Fence(rng.randrange(20)))
+        for team in model:
+            old, new = before[team.file], team.granted()
+            assert old & new <= roles_of(teams, team) <= old | new, "a crash neither cuts nor widens access"
+
+        await teams.env.settle()
+        for team in model:
+            if team.is_declared:
+                team.id = team.id or teams.project(team.name)["id"]
+                assert await teams.reason(team.file) == "AllReady"
+            check(teams, team)
+        assert len(teams.keystone.projects) == sum(team.id is not None for team in model)
