@@ -8,6 +8,7 @@ from moorage.app.connection.cluster import label_of, moorage_kinds
 from moorage.core.meta import JsonObject, Key, ResourceType, is_terminating, key_of, owners_of, text_at, value_at
 from moorage.delegation.controller.deletion import describe_deletion
 from moorage.keystone.backend.reconcile.adoption.preview import declared_deletion_effects, deletion_effects
+from moorage.keystone.project.preview import deletion_effect
 from moorage.keystone.service.keys.retention import RETAINED, corrections, retention_of
 from moorage.kube.client import Client
 from moorage.kube.errors import Forbidden, NotFound
@@ -86,17 +87,9 @@ def _of_spec(obj: JsonObject) -> Iterator[str]:
     elif kind == "KeystoneIdentityBackend":
         yield from deletion_effects(obj)
     elif kind == "KeystoneProject":
-        yield _of_project(obj)
+        yield deletion_effect(obj)
     elif kind == "CinderBackend" and value_at(obj, *_VOLUME_COUNT) != 0:
         yield "keeps its volumes, and waits until none is left, unless it is forced or its Cinder is deleted too"
-
-
-def _of_project(project: JsonObject) -> str:
-    if text_at(project, "spec", "mode") == "Adopt" or value_at(project, "status", "adopted"):
-        return "revokes its declared roles, and keeps the project enabled"
-    if text_at(project, "spec", "deletionPolicy") == "Delete":
-        return "revokes its declared roles, disables the project, and deletes it once it is empty"
-    return "revokes its declared roles, disables the project, and keeps it with its data"
 
 
 def volume_count(backend: JsonObject) -> str:

@@ -1,0 +1,11 @@
+"""Describe what deleting a KeystoneProject does, from the object alone."""
+
+from moorage.core.meta import JsonObject, text_at, value_at
+
+
+def deletion_effect(project: JsonObject) -> str:
+    if text_at(project, "spec", "mode") == "Adopt" or value_at(project, "status", "adopted"):
+        return "revokes its declared roles, and keeps the project enabled"
+    if text_at(project, "spec", "deletionPolicy") == "Delete":
+        return "revokes its declared roles, disables the project, and deletes it once it is empty"
+    return "revokes its declared roles, disables the project, and keeps it with its data"
