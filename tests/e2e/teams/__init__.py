@@ -1,0 +1,1 @@
+"""KeystoneProjects on real servers."""

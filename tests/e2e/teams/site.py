@@ -1,0 +1,103 @@
+"""A folder of manifests for an existing Keystone with a real directory, applied with a state file."""
+
+import json
+from contextlib import contextmanager
+from dataclasses import dataclass
+
+import yaml
+from demos.cloud_in_use import CloudCommands
+from tests.real.cloud_in_use import GROUP, GROUP_LDIF
+from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, corp
+from tests.real.existing_cloud import CLOUD, existing_cloud
+
+from moorage.keystone.types.project import KIND
+
+REFERENCE = {"kind": "ExternalKeystone", "name": "cloud"}
+OPTIONS = f"-f manifests --os-cloud {CLOUD} --state state.json --prune"
+
+
+def entry(*roles):
+    return {"backendRef": {"name": "corp"}, "name": GROUP, "roles": list(roles)}
+
+
+def _manifest(kind, name, **fields):
+    version = "v1" if kind == "Secret" else KIND.resource.api_version
+    return {"apiVersion": version, "kind": kind, "metadata": {"name": name, "namespace": "openstack"}, **fields}
+
+
+@dataclass
+class Site(CloudCommands):
+    """The directory's user u0 is the only member of the group."""
+
+    def write(self, file, *documents):
+        (self.folder / "manifests" / file).write_text(yaml.safe_dump_all(documents))
+
+    def declare(self, name, /, **spec):
+        spec = {"keystoneRef": REFERENCE, "domainName": "corp", "groups": [entry("member")]} | spec
+        self.write(f"project-{name}.yaml", _manifest(KIND.kind, name, spec=spec))
+
+    def remove(self, name):
+        (self.folder / "manifests" / f"project-{name}.yaml").unlink()
+
+    def apply(self, status=0):
+        output = self.show(f"apply {OPTIONS} --yes", status=status)
+        assert "did not show" not in output
+        return output
+
+    def check_plan_is_empty(self):
+        self.show(f"plan {OPTIONS}")
+
+    def obstacles(self):
+        """The reason and the message of each blocked project, by the name of its resource."""
+        report = json.loads(self.moorage(f"plan {OPTIONS} -o json", status=1))
+        return {item["project"].partition("/")[2]: (item["reason"], item["message"]) for item in report["blocked"]}
+
+    def import_projects(self):
+        """Return the spec of each new file by the name of its resource."""
+        before = set(self.folder.glob("manifests/*"))
+        self.show(f"keystone import-projects --os-cloud {CLOUD} --out manifests")
+        written = [yaml.safe_load(file.read_text()) for file in set(self.folder.glob("manifests/*")) - before]
+        return {item["metadata"]["name"]: item["spec"] for item in written}
+
+    def find(self, kind, name, **query):
+        filters = "".join(f"&{field}={value}" for field, value in query.items())
+        return next(iter(self.cloud.admin("GET", f"/{kind}s?name={name}{filters}")[f"{kind}s"]), None)
+
+    def create(self, kind, **fields):
+        return self.cloud.admin("POST", f"/{kind}s", {kind: fields})[kind]["id"]
+
+    def member_login(self, project):
+        return self.cloud.login("u0", "u0-password", "corp", {"project": {"name": project, "domain": {"name": "corp"}}})
+
+    def member_roles(self, project):
+        login = self.member_login(project)
+        return set() if login.status == 401 else {role["name"] for role in login.body["token"]["roles"]}
+
+
+@contextmanager
+def site(folder, release=30):
+    """The folder declares the ExternalKeystone and the backend. Nothing is applied yet."""
+    with (
+        corp(folder / "directory", more_ldif=GROUP_LDIF) as directory,
+        existing_cloud(folder / "cloud", release=release, domain_configurations_from_database=True) as cloud,
+    ):
+        credential = {"passwordSecretRef": {"name": "unused"}}
+        keystone = {"authURL": cloud.url, "domainConfig": "API", "adminCredential": credential}
+        ldap = {
+            "url": directory.url,
+            "bindCredentialsSecretRef": {"name": "bind"},
+            "suffix": CORP,
+            "users": {"treeDN": f"ou=people,{CORP}", "idAttribute": "uid", "nameAttribute": "uid"},
+            "groups": {"treeDN": f"ou=groups,{CORP}", "nameAttribute": "cn"},
+        }
+        backend = {"keystoneRef": REFERENCE, "domain": {"name": "corp"}, "type": "LDAP", "ldap": ldap}
+
+        (folder / "manifests").mkdir()
+        found = Site(folder, cloud)
+        found.write(
+            "cloud.yaml",
+            _manifest("ExternalKeystone", "cloud", spec=keystone),
+            _manifest("Secret", "bind", stringData={"username": CORP_READER, "password": CORP_PASSWORD}),
+            _manifest("KeystoneIdentityBackend", "corp", spec=backend),
+        )
+        yield found

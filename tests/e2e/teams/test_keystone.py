@@ -1,0 +1,111 @@
+"""Projects on an existing Keystone of the oldest and the newest release, with `apply --state`."""
+
+import pytest
+from tests.e2e.teams.site import entry, site
+from tests.real.cloud_in_use import GROUP, cloud_objects
+
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
+
+MEMBER = {"member", "reader"}
+
+
+@pytest.fixture(scope="module", params=[30, 25])
+def teams(request, tmp_path_factory):
+    """One apply creates the domain, a project in it, and that project's role."""
+    with site(tmp_path_factory.mktemp("teams"), request.param) as running:
+        running.declare("first")
+        running.apply()
+        yield running
+
+
+def test_one_apply_onboards_a_team(teams):
+    assert teams.member_roles("first") == MEMBER
+    teams.check_plan_is_empty()
+
+
+def test_rename_keeps_the_id_and_gives_nothing_on_the_old_name(teams):
+    teams.declare("optics")
+    teams.apply()
+    before = teams.find("project", "optics")
+
+    teams.declare("optics", name="photonics")
+    teams.apply()
+    teams.create("project", name="optics", domain_id=before["domain_id"])
+    teams.apply()
+
+    assert teams.find("project", "photonics")["id"] == before["id"]
+    assert (teams.member_roles("photonics"), teams.member_roles("optics")) == (MEMBER, set())
+    teams.cloud.admin("DELETE", f"/projects/{teams.find('project', 'optics')['id']}")
+
+
+def test_role_that_implies_admin_is_refused(teams):
+    # By default, Keystone lets no role imply admin.
+    (teams.cloud.settings / "roles.conf").write_text("[assignment]\nprohibited_implied_role = none\n")
+    teams.cloud.restart()
+    teams.cloud.admin("PUT", f"/roles/{teams.create('role', name='boss')}/implies/{teams.find('role', 'admin')['id']}")
+
+    teams.declare("ambitious", groups=[entry("boss", "member")])
+    teams.apply(status=1)
+
+    assert teams.obstacles()["ambitious"][0] == "RoleRefused"
+    assert teams.member_roles("ambitious") == MEMBER
+    teams.remove("ambitious")
+    teams.apply()
+
+
+def test_removed_file_ends_access_and_a_restored_one_returns_it(teams):
+    teams.declare("leaving")
+    teams.apply()
+    id = teams.find("project", "leaving")["id"]
+    token = teams.member_login("leaving").token
+
+    teams.remove("leaving")
+    teams.apply()
+    assert not teams.find("project", "leaving")["enabled"]
+    assert teams.cloud.admin("GET", f"/role_assignments?scope.project.id={id}")["role_assignments"] == []
+    assert teams.cloud.request("GET", "/auth/projects", headers={"X-Auth-Token": token}).status in (401, 404)
+
+    teams.declare("leaving")
+    teams.apply()
+    assert (teams.find("project", "leaving")["id"], teams.member_roles("leaving")) == (id, MEMBER)
+
+
+def test_delete_waits_for_a_child_project(teams):
+    teams.declare("course", deletionPolicy="Delete")
+    teams.apply()
+    parent = teams.find("project", "course")
+    child = teams.create("project", name="exam", parent_id=parent["id"], domain_id=parent["domain_id"], enabled=False)
+
+    teams.remove("course")
+    assert "child projects (exam)" in teams.apply(status=1)
+    assert teams.member_roles("course") == set()
+
+    teams.cloud.admin("DELETE", f"/projects/{child}")
+    teams.apply()
+    assert teams.find("project", "course") is None
+
+
+def test_import_has_an_empty_plan_and_its_removal_keeps_the_project(teams):
+    domain = teams.find("domain", "corp")["id"]
+    group = teams.find("group", GROUP, domain_id=domain)["id"]
+    member = teams.find("role", "member")["id"]
+    project = teams.create("project", name="Lab 1", domain_id=domain, description="Größe: 1")
+    teams.create("project", name="lab-1", domain_id=domain, enabled=False)
+    teams.create("project", name="service", domain_id="default")
+    teams.cloud.admin("PUT", f"/projects/{project}/groups/{group}/roles/{member}")
+    teams.cloud.admin("PUT", f"/OS-INHERIT/projects/{project}/groups/{group}/roles/{member}/inherited_to_projects")
+    before = cloud_objects(teams.cloud)
+
+    specs = teams.import_projects()
+
+    assert specs.keys() == {"lab-1", "corp-lab-1"}
+    assert (specs["corp-lab-1"]["groups"], specs["lab-1"]["enabled"]) == ([entry("member")], False)
+    teams.moorage("lint manifests")
+    teams.check_plan_is_empty()
+    teams.apply()
+    assert cloud_objects(teams.cloud) == before
+
+    teams.remove("corp-lab-1")
+    teams.apply()
+    assert teams.cloud.admin("GET", f"/projects/{project}")["project"]["enabled"]
+    assert teams.member_roles("Lab 1") == set()
