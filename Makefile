@@ -52,6 +52,7 @@ DEMO_PACKAGES_horizon := $(PODS) slapd chromium
 DEMO_PACKAGES_federation = $(PODS) apache2-bin chromium $(JAVA)
 DEMO_PACKAGES_pocketid :=
 DEMO_PACKAGES_sign-on := $(PODS) apache2-bin $(NODE)
+DEMO_PACKAGES_teams := $(PODS) slapd $(CEPH_SERVERS)
 DEMO_PACKAGES_workload := $(PODS)
 
 .PHONY: help demo demo-packages unit coverage format dist test e2e installed conformance servers guards contract acceptance record cluster kolla images soak mutants check bench docs generate cases lock clean debian
@@ -59,7 +60,7 @@ DEMO_PACKAGES_workload := $(PODS)
 help:  ## list the targets
 	@grep -hE '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
 
-demo:  ## run a demo from scratch (DEMO=NAME: ldap, active-directory, sign-on, federation, existing, adoption, cinder, pocketid, delegation, glance, heat, horizon, workload or cloud; KEEP=1, VERBOSE=1, CEPH=20)
+demo:  ## run a demo from scratch (DEMO=NAME: ldap, active-directory, sign-on, federation, existing, adoption, cinder, teams, pocketid, delegation, glance, heat, horizon, workload or cloud; KEEP=1, VERBOSE=1, CEPH=20)
 	@$(MAKE) --silent --no-print-directory --jobs=2 .venv/.ready demo-packages
 ifneq ($(filter $(DEMO),active-directory adoption cloud existing federation glance heat horizon pocketid sign-on workload),)
 	@$(PY) demos/$(subst -,_,$(DEMO)).py

@@ -45,6 +45,7 @@ def requested(*arguments):
     [
         ("demo", {*PODS, "slapd"}),
         ("demo DEMO=cinder", {*PODS, "ceph-common", "ceph-mgr", "ceph-mon", "ceph-osd"}),
+        ("demo DEMO=teams", {*PODS, "slapd", "ceph-common", "ceph-mgr", "ceph-mon", "ceph-osd"}),
         ("demo DEMO=cinder CEPH=20", PODS),
         ("demo DEMO=delegation", PODS),
         ("demo DEMO=glance", PODS),

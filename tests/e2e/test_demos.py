@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from moorage.demo.runner import MOORAGE
+
 DEMOS = Path(__file__).parents[2] / "demos"
 
 
@@ -21,3 +23,12 @@ def test_a_demo_runs_to_its_end(name, tmp_path):
 
     assert result.returncode == 0, result.stdout + result.stderr
     assert "nothing is left running" in result.stdout + result.stderr
+
+
+@pytest.mark.acceptance
+@pytest.mark.timeout(1200)
+def test_teams_demo_runs_to_its_end():
+    result = subprocess.run([*MOORAGE, "demo", "teams"], capture_output=True, text=True, check=False)
+
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert "the volume is still available" in result.stdout

@@ -5,7 +5,7 @@ from importlib import import_module
 
 import click
 
-DEMOS = ("ldap", "cinder", "delegation")
+DEMOS = ("ldap", "cinder", "teams", "delegation")
 
 
 @click.command("demo")
@@ -19,6 +19,7 @@ def command(name: str, keep: bool, verbose: bool, ceph: str | None) -> None:
     \b
     ldap        attach an OpenLDAP directory to Keystone and log in (default)
     cinder      attach a Ceph pool to Cinder and create a volume
+    teams       onboard a team with one file, remove it, and restore it
     delegation  create, redeem and revoke a service grant
 
     The servers listen on loopback, and their data is deleted afterwards. The first run builds images, which are cached.

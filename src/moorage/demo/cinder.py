@@ -102,7 +102,8 @@ class _Demo:
         self.console.expect(HOST in await self._hosts(), f"Cinder lists the volume service {HOST}")
 
     async def create_volume(self, name: str) -> None:
-        volume, status = await self._request_volume(name)
+        volume, status = await request_volume(self.api, name)
+        self.console.log(f"  volume {name} is {status}")
         stored = status == "available" and f"volume-{volume}" in await self._images()
         self.console.expect(stored, f"volume {name} is available, and Ceph has its image")
 
@@ -110,7 +111,7 @@ class _Demo:
         self.console.step("Create a volume whose type has a typo, and ask why it fails")
         specs = {"volume_backend_name": "rdb-a"}
         created = await self.api.call("POST", "/types", {"volume_type": {"name": "fast", "extra_specs": specs}})
-        volume, status = await self._request_volume("mistake", volume_type="fast")
+        volume, status = await request_volume(self.api, "mistake", volume_type="fast")
         self.console.expect(status == "error", "volume mistake goes to error")
 
         self.console.print("  $ moorage cinder explain-volume mistake")
@@ -166,21 +167,21 @@ class _Demo:
         clean = HOST not in await self._hosts() and await self._images() == before
         self.console.expect(clean, f"{HOST} is no longer registered, and its {len(before)} images are still in Ceph")
 
-    async def _request_volume(self, name: str, **fields: str) -> tuple[str, str]:
-        """Return the volume's ID and its final status."""
-        volume = await self.api.create("volume", name=name, size=1, **fields)
-        status = "creating"
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(TIMEOUT):
-                while status == "creating":
-                    await asyncio.sleep(0.5)
-                    status = (await self.api.call("GET", f"/volumes/{volume}"))["volume"]["status"]
-
-        self.console.log(f"  volume {name} is {status}")
-        return volume, status
-
     async def _hosts(self) -> list[str]:
         return [service["host"] for service in (await self.api.call("GET", "/os-services"))["services"]]
 
     async def _images(self) -> list[str]:
         return await asyncio.to_thread(self.cluster.images, POOL)
+
+
+async def request_volume(api: Session, name: str, **fields: str) -> tuple[str, str]:
+    """Create a volume of 1 GiB, and return its ID and its final status."""
+    volume = await api.create("volume", name=name, size=1, **fields)
+
+    status = "creating"
+    with contextlib.suppress(TimeoutError):
+        async with asyncio.timeout(TIMEOUT):
+            while status == "creating":
+                await asyncio.sleep(0.5)
+                status = (await api.call("GET", f"/volumes/{volume}"))["volume"]["status"]
+    return volume, status

@@ -23,21 +23,22 @@ from moorage.node.images.sources import MissingKeyring, debian_sources
 from moorage.node.images.store import default_cache, find_recipe, runs_replaced_build
 
 _KEYSTONE = "moorage/keystone:30.0.0-trixie"
+_WITH_CINDER = (_KEYSTONE, "moorage/cinder", "moorage/mariadb:11.8", "moorage/rabbitmq:4.0")
 DEMO_IMAGES = {
     "ldap": (_KEYSTONE,),
-    "cinder": (_KEYSTONE, "moorage/cinder", "moorage/mariadb:11.8", "moorage/rabbitmq:4.0"),
+    "cinder": _WITH_CINDER,
+    "teams": _WITH_CINDER,
     "delegation": (_KEYSTONE,),
 }
 CEPH_20_IMAGES = tuple(name.replace("/cinder", "/cinder:29.0.0-ceph20") for name in DEMO_IMAGES["cinder"])
-_DEMO_PROGRAMS = {
-    "ldap": {"/usr/sbin/slapd": "slapd"},
-    "cinder": {
-        "/usr/bin/rbd": "ceph-common",
-        "/usr/bin/ceph-mon": "ceph-mon",
-        "/usr/bin/ceph-mgr": "ceph-mgr",
-        "/usr/bin/ceph-osd": "ceph-osd",
-    },
+_SLAPD = {"/usr/sbin/slapd": "slapd"}
+_CEPH = {
+    "/usr/bin/rbd": "ceph-common",
+    "/usr/bin/ceph-mon": "ceph-mon",
+    "/usr/bin/ceph-mgr": "ceph-mgr",
+    "/usr/bin/ceph-osd": "ceph-osd",
 }
+_DEMO_PROGRAMS = {"ldap": _SLAPD, "cinder": _CEPH, "teams": _SLAPD | _CEPH}
 """Each program, at the path where the demo runs it, with its Debian package."""
 _GIB = 2**30
 _IMAGE_SPACE = _GIB
@@ -81,7 +82,7 @@ def image_ages() -> Iterator[Prerequisite]:
 def check_demo(demo: str, *, ceph_20: bool = False) -> list[Prerequisite]:
     missing = unbuilt(CEPH_20_IMAGES if ceph_20 else DEMO_IMAGES[demo])
     programs = {} if ceph_20 else _DEMO_PROGRAMS.get(demo, {})
-    data_space = _GIB if demo == "cinder" else _GIB // 4
+    data_space = _GIB if demo in ("cinder", "teams") else _GIB // 4
     return _checks(missing, programs, len(missing), Path(tempfile.gettempdir()), data_space)
 
 

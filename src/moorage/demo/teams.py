@@ -1,0 +1,169 @@
+"""The teams demo: onboard a team with one file, remove that file, and restore it without losing a volume."""
+
+import asyncio
+import contextlib
+import textwrap
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+import yaml
+
+from moorage.app.connection.cluster import kind_named
+from moorage.app.machine.prerequisites import DEMO_IMAGES
+from moorage.core.errors import RefusedError
+from moorage.core.meta import JsonObject, Key
+from moorage.demo import cinder, ldap
+from moorage.demo.cloud import SPACE, Cloud, read_example
+from moorage.demo.console import Console
+from moorage.demo.example_files import example
+from moorage.demo.machine import build_images, machine
+from moorage.demo.openstack import Session, log_in
+from moorage.demo.runner import exports
+from moorage.demo.servers.ceph import Ceph, ceph
+from moorage.demo.servers.ports import free_port
+from moorage.demo.servers.slapd import Slapd
+from moorage.kube.client import Client
+from moorage.kube.config import load_kubeconfig
+
+PROJECTS: Final = kind_named("KeystoneProject").resource
+TEAM: Final = Key(SPACE, "delivery")
+TEAM_FILE: Final = """\
+apiVersion: keystone.openstack.c5c3.io/v1alpha1
+kind: KeystoneProject
+metadata: {name: delivery, namespace: openstack}
+spec:
+  keystoneRef: {name: keystone}
+  domainName: planetexpress
+  groups:
+    - {backendRef: {name: planetexpress}, name: ship_crew, roles: [member]}
+  quotas:
+    volume: {gigabytes: 2}
+  volumeTypes: [nvme]"""
+_OTHER_FILE: Final = (
+    TEAM_FILE.partition("  quotas:")[0].replace("delivery", "office").replace("ship_crew", "admin_staff")
+)
+
+_COMMANDS: Final = (
+    f"moorage status -n {SPACE}",
+    f"moorage tree KeystoneProject {TEAM.name} -n {SPACE}",
+    f"moorage keystone explain-login fry -n {SPACE} --project {TEAM.name}",
+    f"moorage keystone credentials -n {SPACE}",
+)
+
+
+async def run(console: Console, folder: Path, keep: bool) -> None:
+    await build_images(console, DEMO_IMAGES["teams"])
+
+    async with contextlib.AsyncExitStack() as stack:
+        console.step("Start OpenLDAP, Ceph, and Moorage in one-machine mode")
+        directory = Slapd(folder / "slapd", ldap.SUFFIX, free_port())
+        stack.callback(directory.stop)
+        directory.load(example("keystone-ldap/directory.ldif"))
+        directory.start()
+
+        cluster = stack.enter_context(ceph(folder / "ceph"))
+        kubeconfig = await stack.enter_async_context(machine(console, folder / "data"))
+        client = await stack.enter_async_context(Client(load_kubeconfig(str(kubeconfig))))
+        demo = _Demo(console, Cloud(client, console), cluster)
+
+        await demo.deploy(directory)
+        await demo.onboard()
+        await demo.use_storage()
+        await demo.offboard()
+        await demo.restore()
+
+        if keep:
+            await console.keep_running([*exports(KUBECONFIG=kubeconfig, CEPH_CONF=cluster.conf), *_COMMANDS])
+
+
+@dataclass
+class _Demo:
+    console: Console
+    cloud: Cloud
+    cluster: Ceph
+    volume: str = ""
+
+    async def deploy(self, directory: Slapd) -> None:
+        self.console.step("Deploy Keystone with the directory, and Cinder with two volume types")
+        *_, bind, identity = read_example("keystone-ldap/10-secrets.yaml", "keystone-ldap/30-backend.yaml")
+        identity["spec"]["ldap"]["url"] = directory.url
+
+        self.cluster.create_pool(cinder.POOL)
+        key = {"userKey": self.cluster.create_user(cinder.USER, cinder.POOL)}
+        metadata = {"name": cinder.KEY_NAME, "namespace": SPACE}
+        secret = {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": key}
+
+        (storage,) = read_example("cinder-backends/rbd.yaml")
+        storage["spec"]["rbd"] |= {"monitors": [self.cluster.monitor], "networks": ["127.0.0.0/8"]}
+        storage["spec"]["volumeTypes"] = [{"name": "standard", "default": True}, {"name": "nvme", "private": True}]
+
+        await self.cloud.apply(*read_example("cinder"), bind, identity, secret, storage, yaml.safe_load(_OTHER_FILE))
+        await self.cloud.wait(cinder.BACKENDS, cinder.BACKEND, "ServiceUp")
+        await self.cloud.wait(cinder.BACKENDS, cinder.BACKEND, "Ready")
+        await self.cloud.wait(PROJECTS, Key(SPACE, "office"), "Ready")
+        self.console.result("the type standard is public and the default, and nvme is private")
+
+    async def onboard(self) -> None:
+        self.console.step("Onboard a team with one file")
+        self.console.expect(not (await self._log_in()).token, "fry cannot log in to the project delivery yet")
+        self.console.print(textwrap.indent(TEAM_FILE, "     "))
+
+        await self._apply_file()
+        roles = {role["name"] for role in (await self._log_in()).details.get("roles", ())}
+        self.console.expect("member" in roles, "fry logs in, with the role member through the LDAP group ship_crew")
+
+    async def use_storage(self) -> None:
+        self.console.step("Create volumes")
+        fry = await self._log_in()
+        self.volume, status = await cinder.request_volume(fry, "cargo", volume_type="nvme")
+        self.console.expect(status == "available" and await self._is_stored(), "fry's volume of type nvme is in Ceph")
+        self.console.expect(await _is_refused(fry, 413, size=2), "2 GiB more are refused, because the quota is 2 GiB")
+
+        professor = await self._log_in("professor", "office")
+        is_refused = await _is_refused(professor, 404, size=1, volume_type="nvme")
+        self.console.expect(is_refused, "the project office is refused the type nvme")
+
+        id, status = await cinder.request_volume(professor, "accounts")
+        has_default = (await _volume(professor, id))["volume_type"] == "standard"
+        self.console.expect(status == "available" and has_default, "its volume without a type gets the type standard")
+
+    async def offboard(self) -> None:
+        self.console.step("Remove the team's file")
+        await self.cloud.delete(PROJECTS, TEAM)
+
+        self.console.expect(not (await self._log_in()).token, "fry can no longer log in to the project")
+        self.console.expect((await self._log_in("professor", "office")).token, "the project office is unaffected")
+        self.console.expect(await self._is_stored(), "the team's volume is still in Ceph")
+
+    async def restore(self) -> None:
+        self.console.step("Restore the file")
+        await self._apply_file()
+
+        volume = await _volume(await self._log_in(), self.volume)
+        self.console.expect(volume["status"] == "available", "fry logs in again, and the volume is still available")
+
+    async def _apply_file(self) -> None:
+        await self.cloud.apply(yaml.safe_load(TEAM_FILE))
+        await self.cloud.wait(PROJECTS, TEAM, "Ready")
+
+    async def _log_in(self, user: str = "fry", project: str = TEAM.name) -> Session:
+        """Log in to a project, and return a session for Cinder's API."""
+        scope = {"project": {"name": project, "domain": {"name": ldap.DOMAIN}}}
+        session = await log_in(await self.cloud.address(), user, user, ldap.DOMAIN, scope)
+        return session.at(await self.cloud.address("cinder", 8776))
+
+    async def _is_stored(self) -> bool:
+        return f"volume-{self.volume}" in await asyncio.to_thread(self.cluster.images, cinder.POOL)
+
+
+async def _volume(api: Session, id: str) -> JsonObject:
+    return dict((await api.call("GET", f"/volumes/{id}"))["volume"])
+
+
+async def _is_refused(api: Session, status: int, **volume: object) -> bool:
+    try:
+        await api.create("volume", **volume)
+    except RefusedError as error:
+        return error.what.endswith(f"returned {status}")
+    return False
