@@ -40,6 +40,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - guides/not-ready.md
       - guides/backup.md
       - guides/cinder.md
+      - guides/teams.md
       - guides/kubernetes.md
       - guides/existing-cloud.md
       - guides/kolla-ansible.md

@@ -52,6 +52,8 @@ ONE_MACHINE_PATH = tuple(
 """Pages that build up one cloud, which test_path.py runs in this order."""
 SETTINGS = "docs/guides/keystone-settings.md"
 """It continues from the directory of that path."""
+TEAMS = "docs/guides/teams.md"
+"""The page whose commands tests/e2e/teams runs."""
 FIRST_PAGES = (
     "docs/guides/install.md",
     "README.md",

@@ -19,6 +19,7 @@ from tests.docs.commands import (
     POCKETID,
     POCKETID_KEYSTONE,
     SETTINGS,
+    TEAMS,
     commands,
 )
 from tests.docs.reader import Reader, copy
@@ -31,7 +32,17 @@ from moorage.core.meta import JsonObject
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
-NEED_OTHER_SERVERS = {*FEDERATED, *POCKETID, *POCKETID_KEYSTONE, *DEPLOYED, *CINDER, *FIRST_PAGES, KUBERNETES, SETTINGS}
+NEED_OTHER_SERVERS = {
+    *FEDERATED,
+    *POCKETID,
+    *POCKETID_KEYSTONE,
+    *DEPLOYED,
+    *CINDER,
+    *FIRST_PAGES,
+    KUBERNETES,
+    SETTINGS,
+    TEAMS,
+}
 
 
 @pytest.fixture(scope="module")

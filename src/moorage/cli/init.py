@@ -79,7 +79,7 @@ _MODES: Final = {
 @click.option("--name-claim", metavar="NAME", help="The one with the user's name. Default: a guess.")
 @click.option("--groups-claim", metavar="NAME", help="The one with the user's groups. Default: a guess.")
 @click.option("--group", "groups", multiple=True, metavar="NAME", help="Give this group a role. Repeatable.")
-@click.option("--project", metavar="NAME", help="Project on which the groups get the role. Moorage does not create it.")
+@click.option("--project", metavar="NAME", help="Project on which the groups get the role. This does not create it.")
 @click.option("--project-domain", metavar="NAME", help="Domain of that project. Default: the backend's domain.")
 @click.option("--role", metavar="NAME", help="Role of the groups. Default: member.")
 @click.option("--public-url", metavar="URL", help="Address of a new Keystone for browsers. Enables single sign-on.")
