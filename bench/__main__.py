@@ -36,6 +36,7 @@ BENCHMARKS = {
     "offboard": "requests of moorage keystone offboard with 10,000 users, against 1,000",
     "keystone_plan": "CPU of moorage plan for 200 backends against 20; its requests with 10,000 users",
     "state": "CPU of moorage apply --state for 500 groups against 50, and without a change against a plan",
+    "projects": "time of a plan and a first apply for 50 and 500 projects, against OpenTofu",
     "directory": "LDAP requests and memory of init ldap and explain-login with 10,000 users, against 1,000",
     "ldap_edit": "time from applying a good LDAP edit to the first login, on one machine",
     "render": "CPU to render the sidecar's files for 50 backends",

@@ -33,6 +33,10 @@ SECTIONS = {
             "federation": ["with Keystone"],
         },
     ),
+    "Projects": (
+        "The baseline is OpenTofu with its OpenStack provider, on the same Keystone, OpenLDAP and Cinder. Each project has two groups.",
+        {"projects": ["against OpenTofu"]},
+    ),
     "Cinder": (
         "Half of the backends are NFS and half RBD. The baseline is Moorage with a tenth as many.",
         {"cinder": ["operator CPU"]},
