@@ -459,6 +459,10 @@ moorage/openstack/scripts/replicated_cache.py:
       mutants:
         - "ResettingSockets.socket: created.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack('ii', 1, 0)) -> created.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack('ii', 2, 0))"
 
+# The deletion of a project
+moorage/keystone/project/decide_deletion.py:
+  tests: [tests/keystone/project/test_deletion.py]
+
 # Client secret rotation
 moorage/pocketid/oidcclient/credentials/steps.py:
   tests: [tests/pocketid/oidcclient/test_secret_rules.py, tests/pocketid/oidcclient/test_secret_steps.py]

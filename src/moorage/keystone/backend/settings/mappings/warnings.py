@@ -133,7 +133,10 @@ def _local(spec: Spec, rule: MappingRule, local: MappingLocal) -> Iterator[str]:
     if local.projects_json:
         yield "projectsJSON: whoever controls this claim can grant any role on any project, including admin"
     if group and group.name and _is_missing(spec, group.name, group.domain.name if group.domain else None):
-        yield f"group.name: {group.name} is not among spec.groups; Keystone silently ignores groups that do not exist"
+        yield (
+            f"group.name: {group.name} is not among spec.groups; Keystone silently ignores groups that do not exist,"
+            " so list it there or in a KeystoneProject"
+        )
 
 
 def _may_have_several_values(rule: MappingRule, template: str) -> bool:
