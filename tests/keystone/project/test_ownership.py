@@ -1,10 +1,14 @@
 """Which project a resource gets, and which attributes it writes."""
 
 import pytest
+from tests.crashpoints import cached_context, reconcile_until_stable
 from tests.fakes.keystone.strict import ADMIN_PROJECT
+from tests.keystone.external.harness import LOOPBACK, NAMESPACE
 from tests.keystone.project.harness import MEMBER, PROJECTS, entry, opened
 
-from moorage.core.meta import key_of
+from moorage.core.meta import Key, key_of
+from moorage.keystone.backend.controller import CONTROLLER as BACKEND_CONTROLLER
+from moorage.keystone.external.controller import CONTROLLER as EXTERNAL_CONTROLLER
 from moorage.keystone.project.controller import CONTROLLER
 
 
@@ -180,3 +184,17 @@ async def test_project_that_was_deleted_by_hand_is_replaced_with_a_warning(teams
 
     assert teams.granted() == {MEMBER}
     assert "ProjectReplaced" in {event.reason for event in teams.env.events if event.type == "Warning"}
+
+
+async def test_name_that_is_taken_after_the_list_was_read_is_not_adopted(teams):
+    await teams.apply("quantum")
+    controllers = (EXTERNAL_CONTROLLER, BACKEND_CONTROLLER, CONTROLLER)
+
+    await teams.declare()
+    async with cached_context(teams.env.client, controllers, allowed=LOOPBACK) as ctx:
+        await reconcile_until_stable(CONTROLLER, ctx, Key(NAMESPACE, "quantum"))
+        teams.add_project("optics", enabled=True)
+        await reconcile_until_stable(CONTROLLER, ctx, Key(NAMESPACE, "optics"))
+
+    assert await teams.reason() == "ProjectAlreadyExists"
+    assert not teams.project().get("tags")

@@ -125,3 +125,15 @@ async def test_plan_names_a_project_as_it_is_called_now(site):
 
     assert "- delete role member of group staff on project quantum" in plan
     assert "+ create role member of group staff on project web" in plan
+
+
+async def test_first_apply_looks_each_group_up_once(site):
+    names = [f"team-{number}" for number in range(40)]
+    await site.apply(directory())
+    site.cloud.directory_groups |= {name: name for name in names}
+    site.cloud.requests.clear()
+
+    await site.apply(directory(), *(project(name, groups=[entry(name)]) for name in names))
+
+    assert site.cloud.federated.granted() == {(name, "member", name) for name in names}
+    assert sum("/v3/groups" in request[1] for request in site.cloud.requests) == len(names)

@@ -2,9 +2,10 @@
 
 import asyncio
 import ssl
+import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass
 from typing import Final
 from urllib.parse import parse_qsl, urlsplit
@@ -13,11 +14,16 @@ from moorage.core import json as wire
 from moorage.core.meta import JsonObject
 from moorage.http.client import Call, Sender
 from moorage.http.endpoint import Response
+from moorage.keystone.backend.reconcile.roles.lookup import NAME_TTL
 from moorage.openstack.identity.errors import IdentityError, NotFound
 from moorage.openstack.identity.requests import quoted
 
 Query = Mapping[str, str]
 _TOKEN_FIELDS: Final = ("user", "roles", "project", "domain", "system")
+
+
+def is_group_lookup(path: str, query: Query) -> bool:
+    return path == "/groups" and {"domain_id", "name"} <= query.keys()
 
 
 class Reader:
@@ -30,6 +36,7 @@ class Reader:
         self._get = get
         self._responses: dict[tuple[object, ...], JsonObject | IdentityError] = {}
         self._objects: dict[tuple[str, str], JsonObject] = {}
+        self._groups_found_at: dict[tuple[object, ...], float] = {}
 
     def read(self, path: str, query: Query) -> JsonObject:
         key = (path, *query.items())
@@ -41,6 +48,8 @@ class Reader:
             else:
                 self._responses[key] = body
                 self._objects |= {(kind, item["id"]): item for kind, item in named_objects(body)}
+                if is_group_lookup(path, query) and body.get("groups"):
+                    self._groups_found_at[key] = time.monotonic()
 
         response = self._responses[key]
         if isinstance(response, IdentityError):
@@ -53,8 +62,11 @@ class Reader:
             return self._objects.get((kind, id)) or self.read(f"/{kind}s/{quoted(id)}", {})[kind]
         return {"id": id, "name": id}
 
-    def forget_reads(self) -> None:
-        self._responses.clear()
+    def forget_reads(self, *, keeps_groups: bool = False) -> None:
+        """`keeps_groups` keeps each group that was found by its name, for as long as the operator would."""
+        oldest = time.monotonic() - NAME_TTL.total_seconds()
+        self._groups_found_at = {key: at for key, at in self._groups_found_at.items() if keeps_groups and at > oldest}
+        self._responses = {key: self._responses[key] for key in self._groups_found_at}
 
 
 def named_objects(body: JsonObject) -> Iterator[tuple[str, JsonObject]]:
@@ -66,8 +78,9 @@ def named_objects(body: JsonObject) -> Iterator[tuple[str, JsonObject]]:
 
 
 class Transport(ABC):
-    """Replaces the controllers' HTTP client, and handles one request at a time. `writes` counts the successful ones.
+    """Replaces the controllers' HTTP client. `writes` counts the successful writes.
 
+    It handles one request at a time, except for lookups of groups, which do not depend on each other.
     `get` and `write` receive a path for Keystone, and a whole URL for another service of the catalog.
     """
 
@@ -92,7 +105,8 @@ class Transport(ABC):
         return _Server(self, url, address.hostname or "", address.port or (443 if address.scheme == "https" else 80))
 
     async def send(self, base: str, call: Call, timeout: float) -> Response:
-        async with self._lock:
+        path, _, query = call.target.partition("?")
+        async with nullcontext() if is_group_lookup(path, dict(parse_qsl(query))) else self._lock:
             return await asyncio.to_thread(self._respond, base, call, timeout)
 
     def _respond(self, base: str, call: Call, timeout: float) -> Response:

@@ -11,7 +11,7 @@ from moorage.app.plan.changes import Change
 from moorage.app.plan.file_changes import FileComparison
 from moorage.app.plan.overlay import created_id, directory_group_id
 from moorage.app.plan.resources import Resources
-from moorage.app.plan.transport import Query, named_objects
+from moorage.app.plan.transport import Query, is_group_lookup, named_objects
 from moorage.core.meta import JsonObject
 from moorage.openstack.identity.directory import is_mapped_id
 from moorage.runtime.context import Caches
@@ -46,7 +46,7 @@ class Approval:
                 self._note_id(created["id"], created_id(path, body[kind]))
 
     def note_read(self, path: str, query: Query, response: JsonObject) -> None:
-        if path == "/groups" and {"domain_id", "name"} <= query.keys():
+        if is_group_lookup(path, query):
             for _, group in named_objects(response):
                 if is_mapped_id(group["id"]):
                     self._note_id(group["id"], directory_group_id(query))

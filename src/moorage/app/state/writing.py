@@ -62,7 +62,7 @@ class Writing(Transport):
             raise _UnplannedError
 
         self._journal.before_write()
-        self._cloud.forget_reads()
+        self._cloud.forget_reads(keeps_groups=path.startswith("/projects"))
         response = self._cloud.api.call(method, path, body=body or None)
 
         self._approval.note_write(method, path, body, response)

@@ -61,7 +61,7 @@ async def _create(state: ProjectState, cloud: Cloud, plan: CreateProject) -> Pro
     try:
         project = await cloud.identity.projects.create(plan.fields)
     except IdentityError:
-        _inventory(cloud).domains.pop(state.resource.spec.domain_name, None)  # it may have been replaced
+        _inventory(cloud).domains.pop(state.resource.spec.domain_name, None)  # the next attempt looks both names up
         raise
 
     cloud.reads.forget(state.resource.key)

@@ -30,6 +30,7 @@ class Inventory:
     """A cloud's domains and projects, from one list of each. It is empty if Keystone truncates those."""
 
     domains: dict[str, str] = field(default_factory=dict)
+    is_complete: bool = False
     _by_id: dict[str, Project] = field(default_factory=dict)
     _ids: dict[tuple[str, str], str] = field(default_factory=dict)
 
@@ -64,11 +65,12 @@ async def _read_inventory(identity: Identity) -> Inventory:
         inventory.domains = {item["name"]: item["id"] for item in await identity.pages("/domains", "domains", {})}
         for project in await identity.projects.search():
             inventory.note(project)
+        inventory.is_complete = True
     return inventory
 
 
 async def with_project(state: ProjectState, cloud: Cloud, obj: JsonObject, *, is_edited: bool) -> ProjectState:
-    """Add the domain and the project. The shared list suffices only for a project that needs no change."""
+    """Add the domain and the project. The shared list suffices only for a project that is new or needs no change."""
     resource = state.resource
     identity = cloud.identity
     inventory = await cloud.shared(INVENTORY, SHARED_FOR, lambda: _read_inventory(identity))
@@ -80,6 +82,10 @@ async def with_project(state: ProjectState, cloud: Cloud, obj: JsonObject, *, is
         return await _claimed(replace(state, domain_id=listed.domain_id), cloud, obj, listed)
 
     known_id = resource.status.project_id or (listed.id if listed else "")
+    is_new = not known_id and resource.spec.mode == "Manage" and not state.terminating
+    if is_new and domain_id and inventory.is_complete:  # if the name was taken since, Keystone refuses the creation
+        return replace(state, domain_id=domain_id)
+
     found = await identity.projects.get(known_id) if known_id else None
     if found is None:
         inventory.discard(known_id)
