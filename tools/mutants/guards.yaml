@@ -461,7 +461,14 @@ moorage/openstack/scripts/replicated_cache.py:
 
 # The deletion of a project
 moorage/keystone/project/decide_deletion.py:
-  tests: [tests/keystone/project/test_deletion.py]
+  tests: [tests/keystone/project/test_deletion_rules.py]
+  equivalent:
+    - reason: They only change when the next attempt is made, or how many services a message lists.
+      mutants:
+        - "deletion_step: return Waiting(DELETING, f'waiting for Keystone: {state.unknown.message}', after=POLL / 2) -> return Waiting(DELETING, f'waiting for Keystone: {state.unknown.message}', after=POLL * 2)"
+        - "deletion_step: return Waiting(DELETING, f'waiting for Keystone: {state.unknown.message}', after=POLL / 2) -> return Waiting(DELETING, f'waiting for Keystone: {state.unknown.message}', after=POLL / 3)"
+        - "deletion_step: return Waiting(DELETING, \"the project's contents are about to be checked\", after=0.0) -> return Waiting(DELETING, \"the project's contents are about to be checked\", after=1.0)"
+        - "held_deletion: why = f'{state.label} is disabled, and may have data in {join_limited(contents.uninspected, 4)}. {_KEEP_IT}' -> why = f'{state.label} is disabled, and may have data in {join_limited(contents.uninspected, 5)}. {_KEEP_IT}'"
 
 # Client secret rotation
 moorage/pocketid/oidcclient/credentials/steps.py:
