@@ -51,16 +51,16 @@ def test_only_the_current_user_keeps_its_account(live, name):
 def test_unusual_password_is_refused_unless_it_is_in_use(password):
     secret = given.secret("keystone-db", {"password": password})
 
-    refused = choose_account(INSTANCE, secret, served_password=SecretText("previous"))
+    refused = choose_account(INSTANCE, secret, password_in_effect=SecretText("previous"))
     assert refused.password == SecretText("previous")
     assert "use only ASCII characters" in str(refused.fault)
     assert password not in str(refused.fault)
 
-    assert choose_account(INSTANCE, secret, served_password=SecretText(password)).fault is None
+    assert choose_account(INSTANCE, secret, password_in_effect=SecretText(password)).fault is None
 
 
 def test_new_password_loses_its_newline():
     secret = given.secret("keystone-db", {"password": 'p@ss/"w:rd\n'})
 
-    account = choose_account(INSTANCE, secret, served_password=SecretText("previous"))
+    account = choose_account(INSTANCE, secret, password_in_effect=SecretText("previous"))
     assert (account.password, account.fault) == (SecretText('p@ss/"w:rd'), None)

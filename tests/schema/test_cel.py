@@ -18,7 +18,7 @@ from moorage.schema.structural import Structural
 @pytest.mark.slow
 def test_engine_is_loaded_on_first_use() -> None:
     code = (
-        "import sys, moorage.schema as s\n"
+        "import sys, moorage.schema.structural as s\n"
         "x = s.Structural.compile({'type': 'object'})\n"
         "x.validate({}); x.validate_rules({})\n"
         "assert not [m for m in sys.modules if m.startswith('cel_expr_python')]\n"

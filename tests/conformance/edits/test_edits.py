@@ -156,9 +156,11 @@ def test_duplicates_in_sets_and_keyed_lists_are_refused(server, kind):
     lists = declared(kind.schema()["properties"]["spec"])
     unique = [path for path, schema in lists if schema.get("x-kubernetes-list-type") in ("set", "map")]
 
-    for path in unique:
+    for pattern in unique:
+        path = tuple(0 if step == ANY else step for step in pattern)
         sample = next(sample for sample in samples(kind) if path in filled(sample["spec"]))
         first = at(sample, path)[0]
         twice = replaced(sample, path, [first, first])
 
-        assert f"{dotted(path)}[1]: Duplicate value" in server.create(twice).refusal
+        field = dotted(path).replace(".0", "[0]")
+        assert f"{field}[1]: Duplicate value" in server.create(twice).refusal

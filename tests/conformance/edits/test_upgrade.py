@@ -41,6 +41,8 @@ from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.schema.structural import Structural
 
 RELEASE = "0.7.0"
+NEW_KINDS = [kind for kind in KINDS if kind.kind == "KeystoneProject"]
+RELEASED_KINDS = [kind for kind in KINDS if kind not in NEW_KINDS]
 ALLOWED = ("spec", "allowedNamespaces")
 
 
@@ -60,7 +62,7 @@ def without_new_fields(kind, manifest):
 def changed_fields():
     """Return a sample and a path for each field that has become atomic, apart from those in the items of lists."""
     found = []
-    for kind in KINDS:
+    for kind in RELEASED_KINDS:
         before = dict(declared(spec_schema(released_crd(kind.resource.group_resource))))
         manifests = [without_new_fields(kind, manifest) for manifest in samples(kind)]
         for path, schema in declared(spec_schema(kind.crd())):
@@ -128,12 +130,14 @@ def wait_for_current_crds(server):
 def upgraded_cluster(target):
     server = Server(target)
     try:
-        for kind in KINDS:
+        for kind in RELEASED_KINDS:
             server.must("POST", CRDS, released_crd(kind.resource.group_resource))
+        for kind in NEW_KINDS:
+            server.must("POST", CRDS, kind.crd())
         poll(server.is_served, what="kinds served")
         before = write_objects(server)
 
-        for kind in KINDS:
+        for kind in RELEASED_KINDS:
             path = f"{CRDS}/{kind.resource.group_resource}"
             server.must("PUT", path, server.must("GET", path).body | {"spec": kind.crd()["spec"]})
         wait_for_current_crds(server)

@@ -192,6 +192,27 @@ async def test_private_backend_takes_only_its_own_types(deployment, api):
 
 
 @pytest.mark.acceptance
+async def test_private_backend_takes_any_volume_without_its_patch(api):
+    """The control of the previous test. When it fails, Cinder itself keeps such volumes off a private backend."""
+    team = await Team.create(api, "photonics")
+    await api.attach("strongroom", "nfs", nfs("a"), volumeTypes=[{"name": "sealed", "private": True}])
+    await api.until(BACKEND, "strongroom", holds("Ready"), limit=120)
+
+    async def disable(patches):
+        await api.client.patch(CINDER, api.key("cinder"), {"spec": {"disabledPatches": patches}})
+        await api.until(CINDER, "cinder", holds("Ready"), limit=300)
+        await api.up("strongroom")
+
+    await disable(["volume-types"])
+    stray = await team.new_volume()
+    await team.delete(stray)
+    await disable(None)
+    await api.detach("strongroom")
+
+    assert backend_of(stray) == "strongroom"
+
+
+@pytest.mark.acceptance
 async def test_volume_types_are_repaired_and_closed_and_foreign_ones_are_kept(api):
     team = await Team.create(api, "acoustics")
     await api.attach("tape", "nfs", nfs("a"), volumeTypes=[{"name": "archive", "extraSpecs": {"site:tier": "1"}}])

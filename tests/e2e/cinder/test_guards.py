@@ -183,7 +183,7 @@ def test_conversions_wait_for_their_turn(outcomes):
 
 
 def test_each_patch_that_guards_data_has_a_control():
-    with_own_test = {"never-shrink", "whole-moves", "restore-zeros"}
+    with_own_test = {"never-shrink", "whole-moves", "restore-zeros", "volume-types"}  # the last in test_backends.py
     assert {patch.name for patch in PATCHES if patch.guards_data} <= with_own_test | CONTROLS.keys()
 
 

@@ -6,7 +6,8 @@ from dataclasses import dataclass
 from tests.fakes.keystone.services import DEFAULTS
 from tests.keystone import roles
 from tests.keystone.clouds import Cloud
-from tests.keystone.external.harness import NAMESPACE
+from tests.keystone.external.harness import NAMESPACE, REFERENCE
+from tests.keystone.state.harness import directory
 
 from moorage.app.resources.status import state_of
 from moorage.core.edits import FORCE_ROLLOUT
@@ -25,6 +26,12 @@ def manifest(reference, name="optics", /, **spec):
     metadata = {"name": name, "namespace": NAMESPACE}
     written = {field: value for field, value in spec.items() if value is not None}
     return {"apiVersion": PROJECTS.api_version, "kind": KIND.kind, "metadata": metadata, "spec": written}
+
+
+def project(name="optics", /, **spec):
+    """A manifest for the commands that take `--state`."""
+    declared = manifest(REFERENCE, name, **spec)
+    return declared | {"metadata": directory()["metadata"] | {"name": name}}
 
 
 def add_services(cloud):

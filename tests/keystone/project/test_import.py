@@ -10,8 +10,7 @@ from tests.fakes.keystone.services import DEFAULTS
 from tests.fakes.keystone.strict import ADMIN_PROJECT
 from tests.keystone.external.harness import REFERENCE
 from tests.keystone.plan import clouds
-from tests.keystone.project.harness import add_services, entry
-from tests.keystone.project.test_state import project
+from tests.keystone.project.harness import add_services, entry, project
 from tests.keystone.state.harness import Site, directory, open_site
 
 from moorage.apiserver.patch import merge_patch

@@ -3,8 +3,7 @@
 import json
 
 import pytest
-from tests.keystone.external.harness import REFERENCE
-from tests.keystone.project.harness import MEMBER, add_services, entry, manifest
+from tests.keystone.project.harness import MEMBER, add_services, entry, project
 from tests.keystone.state.harness import directory, open_site
 
 from moorage.core.errors import InputError, RefusedError
@@ -12,11 +11,6 @@ from moorage.core.errors import InputError, RefusedError
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Support for InfluxDB")]
 
 LIMITS = {"quotas": {"volume": {"gigabytes": 500}, "network": {"floatingip": 2}}, "volumeTypes": ["nvme"]}
-
-
-def project(name="optics", /, **spec):
-    declared = manifest(REFERENCE, name, **spec)
-    return declared | {"metadata": directory()["metadata"] | {"name": name}}
 
 
 @pytest.fixture

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from moorage.app.plan.changes import Change
+from moorage.app.plan.changes import Change, describe
 from moorage.app.plan.overlay import Write, created_id, directory_group_id
 from moorage.app.state import approval as approval_module
 from moorage.app.state import writing as writing_module
@@ -110,6 +110,7 @@ def test_known_id_stays_valid_beside_assumed_ones():
 @dataclass
 class Resources:
     declared: set = field(default_factory=lambda: {CORP})
+    declared_projects: set = field(default_factory=set)
     installed: dict = field(default_factory=lambda: {"corp": {}})
 
 
@@ -157,7 +158,7 @@ class Apply:
 
     def __init__(self, monkeypatch, files):
         self.log = []
-        self.store = SimpleNamespace(version=0, cache=None, only_changed=lambda *_: None)
+        self.store = SimpleNamespace(version=0, cache=None, only_changed=lambda *_: None, updated_since=lambda *_: None)
         self._files = files
         self._monkeypatch = monkeypatch
 
@@ -174,18 +175,20 @@ class Apply:
             return {"groups": [{"id": MAPPED_ID, "name": "ops"}], "domain": {"id": "corp", "name": "corp"}}
 
         cloud = SimpleNamespace(token={}, api=SimpleNamespace(call=call), read=read)
-        cloud.forget_reads = lambda: self.log.append("forget reads")
+        cloud.forget_reads = lambda **_: self.log.append("forget reads")
         journal = SimpleNamespace(store=self.store, before_write=lambda: self.log.append("save"))
         writing = Writing(cloud, journal, Resources(), Approval(planned))
 
         @asynccontextmanager
         async def runner(*_):
-            async def converge(_declared):
+            async def converge(_backends, _projects):
                 if sending := script(writing):
                     await sending
 
-            current = SimpleNamespace(in_effect=SimpleNamespace(key=CORP), domain_name="corp")
-            yield SimpleNamespace(converge=converge, events=[], current=current)
+            def describe_write(write, cloud, *, held):
+                return describe(CORP, write, cloud, domain="corp", held=held)
+
+            yield SimpleNamespace(converge=converge, events=[], describe=describe_write)
 
         self._monkeypatch.setattr(writing_module, "Runner", runner)
         await writing.run((), None)

@@ -73,7 +73,8 @@ def test_denylist_has_the_operator_and_typed_options() -> None:
 def test_denied_option_is_refused_in_every_spelling(pair: tuple[str, str]) -> None:
     name, noise = pair
     for spelling in (name, name.upper(), name.title(), f" {name}", f"{name}\n", f"{noise}{name}", f"{name}{noise}"):
-        obj = with_field("extraOptions", {spelling: "(cn=true)" if spelling.lower().endswith("_filter") else "true"})
+        by_suffix = {"filter": "(cn=true)", "dn": "ou=true,dc=example,dc=org"}
+        obj = with_field("extraOptions", {spelling: by_suffix.get(spelling.lower().rpartition("_")[2], "true")})
         _, errors, _ = admit(obj)
         harmless = (
             spelling.lower() not in OWNED | WRITABLE and spelling.isascii() and spelling.replace("_", "a").isalnum()
