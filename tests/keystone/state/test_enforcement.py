@@ -158,7 +158,7 @@ class Apply:
 
     def __init__(self, monkeypatch, files):
         self.log = []
-        self.store = SimpleNamespace(version=0, cache=None, only_changed=lambda *_: None, updated_since=lambda *_: None)
+        self.store = SimpleNamespace(version=0, cache=None, updated_since=lambda *_: None)
         self._files = files
         self._monkeypatch = monkeypatch
 
