@@ -50,7 +50,8 @@ _MODES: Final = {
 @click.argument(
     "kind",
     required=False,
-    help="A Moorage kind, a backend type (ldap, active-directory, freeipa, oidc, saml, nfs, rbd), or sample-directory.",
+    help="A Moorage kind such as keystone or project, a backend type (ldap, active-directory, freeipa, oidc, saml,"
+    " nfs, rbd), or sample-directory.",
     shell_complete=completers.starters,
 )
 @click.option("--name", help="Name of the resource. Default: depends on the kind.")

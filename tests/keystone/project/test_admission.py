@@ -76,3 +76,11 @@ def test_starter_uses_the_folders_keystone_and_backend(tmp_path):
             groups=[entry("optics", backend="university")],
         )["spec"]
     )
+
+
+@pytest.mark.parametrize("team", ["ship_crew", "Ship Crew"])
+def test_starter_keeps_the_spelling_of_the_teams_group(team):
+    file, text = starter_file("project", team, None)
+
+    spec = yaml.safe_load(text)["spec"]
+    assert (file, spec["name"], spec["groups"][0]["name"]) == ("project-ship-crew.yaml", team, team)

@@ -11,6 +11,7 @@ from moorage.app.connection.cluster import kind_named
 from moorage.core import names
 from moorage.core.errors import InputError
 from moorage.core.meta import text_at
+from moorage.keystone.importing.result import resource_name
 
 from .blocks import JOINED_VALUES
 from .parents import Destination, Parent, find_parent, project_fields
@@ -77,7 +78,7 @@ def starter_file(
 
     text = Template(files(__name__).joinpath(f"{destination.starter}.yaml.in").read_text()).substitute(
         _parent_fields(destination.parent, destination.name) if destination.parent.kind else {},
-        **(project_fields(folder, destination) if destination.starter == "project" else {}),
+        **(project_fields(folder, destination, name or destination.name) if destination.starter == "project" else {}),
         name=scalar(destination.name),
         prefix=destination.name,
         namespace=scalar(destination.namespace),
@@ -96,6 +97,9 @@ def destination_of(kind: str, name: str | None, namespace: str | None, folder: P
     """Apply the starter's defaults, or raise InputError."""
     chosen = _starter_named(kind)
     name = STARTERS[chosen].name if name is None else name
+    if chosen == "project":  # a team's name may have any characters, such as those of its group
+        name = resource_name(name)
+
     kinds = STARTERS[chosen].parent_kinds
     parent = find_parent(folder, kinds, namespace) if kinds else _NO_PARENT
     if namespace is None:

@@ -13,6 +13,8 @@ from .steps import Reason, Step, failed, passed, warning
 _SHOWN: Final = 5
 SEE_PLAN: Final = "See `moorage plan` with these manifests and their --state"
 
+_ENABLE_PROJECT: Final = "Enable it. If its KeystoneProject was removed, restore that file instead"
+
 
 def is_failing(backend: KeystoneIdentityBackend) -> bool:
     health = backend.status.health
@@ -76,7 +78,7 @@ def project_problem(project: str, access: Access) -> Step | None:
     if not project or any(item.enabled for item in access.projects):
         return None
     if access.projects:
-        return failed("roles", Reason.PROJECT_DISABLED, f'the project "{project}" is disabled', "Enable it")
+        return failed("roles", Reason.PROJECT_DISABLED, f'the project "{project}" is disabled', _ENABLE_PROJECT)
 
     message = f'no domain has a project "{project}"'
     return failed("roles", Reason.PROJECT_NOT_FOUND, message, "Check the spelling, or create the project")

@@ -110,6 +110,7 @@ def test_only_a_held_edit_of_a_served_backend_waits(change):
     ("backend", "words"),
     [
         (held(DIRECTORY, users(filter=NARROWER)), ("openstack/corp", FILTER, "other changes", "from spec.groups")),
+        (held(DIRECTORY, users(filter=NARROWER), projects={"optics": {"revision": "1"}}), ("KeystoneProject",)),
         (held(DIRECTORY, users(filter=NARROWER, idAttribute="cn")), (FILTER, "tested and rolled out")),
         (held(DIRECTORY, {}, "SuspectedTypo"), ("in spec.groups", "the new entry")),
         (held(OIDC, rules("staff"), "MappingRejected"), ("the new entry",)),

@@ -34,7 +34,10 @@ def remaining_access(backend: KeystoneIdentityBackend) -> str:
     if all(item.cause in causes.TYPOS for item in held.each):
         fix = "correct or remove the new entry"
     elif backend.spec.ldap:  # Keystone cannot disable a directory's user, so offboarding would leave their login
-        fix = "remove the users' group from spec.groups. If the edit has other changes, you can also revert those"
+        place = " and from each KeystoneProject that lists it" if backend.status.projects else ""
+        fix = (
+            f"remove the users' group from spec.groups{place}. If the edit has other changes, you can also revert those"
+        )
     else:
         offboard = f"moorage keystone offboard USER --domain {shlex.quote(backend.spec.domain.name)}"
         fix = f"revert the edit's other changes, or run `{offboard}`"

@@ -173,7 +173,8 @@ class OptionsEdit:
         elif change.omission_widens:
             effect, intent = change.gains, "If these users should get access"
         else:
-            return f"{change.losses}. Correct the settings, or remove those groups from spec.groups"
+            fix = "Correct the settings, or remove those groups from spec.groups and from any KeystoneProject"
+            return f"{change.losses}. {fix}"
 
         return f"{effect}, because the edit {self.omissions(self.omitted, intent)}"
 
