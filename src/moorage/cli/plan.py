@@ -16,7 +16,6 @@ from moorage.cli.options import (
     context_option,
     namespace_option,
     os_cloud_option,
-    output_option,
 )
 from moorage.cli.output import print_report
 from moorage.cli.state import check_state_options, current_option, out_option, prune_option, read_current, state_option
@@ -44,7 +43,13 @@ if TYPE_CHECKING:
 @prune_option
 @namespace_option
 @allowed_networks_option
-@output_option
+@click.option(
+    "--output",
+    "-o",
+    type=click.Choice([*(item.value for item in Output), "markdown"]),
+    default="text",
+    help="Output format. Use markdown for a pull request's comment.",
+)
 def command(
     paths: tuple[str, ...],
     filenames: tuple[str, ...],
@@ -58,7 +63,7 @@ def command(
     prune: bool,
     namespace: str | None,
     federation_metadata_allow_cidrs: str,
-    output: Output,
+    output: str,
 ) -> None:
     """Show what manifests would change in an existing Keystone.
 
@@ -119,7 +124,10 @@ def command(
         else:
             report = asyncio.run(work(None, namespace or "default"))
 
-    print_report(report, output)
+    if output == "markdown":
+        click.echo(report.to_markdown())
+    else:
+        print_report(report, Output(output))
     raise click.exceptions.Exit(_exit_status(report))
 
 
