@@ -165,6 +165,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/import.md
           - reference/audit.md
           - reference/state.md
+          - reference/review.md
           - reference/offboard.md
           - reference/export.md
           - reference/switch-operators.md

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 @click.option(
     "--old",
     multiple=True,
-    help="Stored objects. A manifest with the same name is checked as an update.",
+    help="Stored objects. A manifest with the same name is checked as an update, and changed roles are listed.",
     shell_complete=completers.paths,
 )
 @click.option("--prune", is_flag=True, help="Warn about objects that are only in --old, which a sync would delete.")
@@ -71,6 +71,9 @@ def command(
             click.echo(printable(str(note)), err=True)
         for finding in result.findings:
             click.echo(printable(f"{_where(finding)}: {finding.severity}: {finding.message}"))
+        for role in result.roles:
+            click.echo(printable(str(role)))
+
         errors = sum(1 for finding in result.findings if finding.severity == "error")
         warnings = len(result.findings) - errors
         click.echo(check_summary(result.objects, errors, warnings))

@@ -11,15 +11,15 @@ from moorage.keystone.offboarding.model import Access, Dependent, Inventory, Kin
 
 
 def read_grants(cloud: Cloud, user_id: str) -> list[Access]:
-    given = _usable_grants(cloud, {"grantor_user_id": user_id})
-    to_users = _usable_grants(cloud, {"grantee_type": "user"})  # the API has no filter for one grantee
+    given = usable_grants(cloud, {"grantor_user_id": user_id})
+    to_users = usable_grants(cloud, {"grantee_type": "user"})  # the API has no filter for one grantee
     return [
         *(_access(Kind.GRANT, grant) for grant in given),
         *(_access(Kind.RECEIVED_GRANT, grant) for grant in to_users if grant["grantee"]["user_id"] == user_id),
     ]
 
 
-def _usable_grants(cloud: Cloud, query: JsonObject) -> list[JsonObject]:
+def usable_grants(cloud: Cloud, query: JsonObject) -> list[JsonObject]:
     grants = cloud.collect("service_grants", "service-grants", query=query)
     return [grant for grant in grants if grant["enabled"] and not has_ended(grant)]
 

@@ -48,7 +48,7 @@ class Offboarding:
         self._project_api = Api(region)
         self._heat = Cloud(region, None)
 
-        system = _with_system_scope(region, self._project_api) or region
+        system = with_system_scope(region, self._project_api, "admin") or region
         self._api = Api(system)
         self._delegation = Cloud(system, delegation_endpoint)
 
@@ -114,7 +114,7 @@ class Offboarding:
         """
         if self._region.get_endpoint(type):
             return True
-        return any(item.get("enabled", True) for item in reader.items(f"{type} services", "/services", {"type": type}))
+        return reader.has_service(type)
 
     def _read(self, reader: Reader, account: Account, has_delegation: bool) -> Inventory:
         access = [*read_roles(reader, account), *read_credentials(reader, account, self._project_api)]
@@ -160,8 +160,8 @@ class Offboarding:
                 self._api.call("DELETE", access.path)
 
 
-def _with_system_scope(region: CloudRegion, api: Api) -> CloudRegion | None:
-    """Rescope a project's token, if its user is also an administrator of the system."""
+def with_system_scope(region: CloudRegion, api: Api, role: str) -> CloudRegion | None:
+    """Rescope a project's token, if its user also has this role on the system."""
     if not api.access.project_scoped or api.access.trust_scoped or api.has_application_credential:
         return None
 
@@ -173,7 +173,7 @@ def _with_system_scope(region: CloudRegion, api: Api) -> CloudRegion | None:
         # Keystone responds to a federated token with a server error. Each list that needs this scope reports a gap.
         return None
 
-    if not _is_admin(token.role_names):
+    if role not in map(str.lower, token.role_names or ()):
         return None
     return CloudRegion(region.name, region.region_name, region.config, session=session)
 

@@ -15,11 +15,12 @@ from moorage.runtime.manifests import files as manifest_files
 from moorage.runtime.manifests import gitops
 from moorage.runtime.manifests.definitions import Override, keep_last
 from moorage.runtime.manifests.files import Manifest, Note
-from moorage.runtime.manifests.offline import Finding, LintResult, kinds_in, lint, path_of
+from moorage.runtime.manifests.offline import Finding, LintResult, RoleChange, kinds_in, lint, path_of
 from moorage.schema.fielderror import FieldError
 
 _DATA_KINDS = ("Secret", "ConfigMap")
 _CINDER_KINDS = frozenset({"Cinder", "CinderBackend", "CinderBackupBackend"})
+_ROLE_KINDS = frozenset({"KeystoneIdentityBackend", "KeystoneProject"})
 _REMOVED = "is only in the old manifests, so a sync that prunes would delete it"
 _PLAIN_METADATA = frozenset({"name", "namespace"})
 
@@ -61,7 +62,17 @@ def _lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool, upgrad
         else:
             notes.append(Note(item.file, f"{item.kind} {item.key.name} {_REMOVED}"))
 
-    return result._replace(findings=tuple(findings), notes=tuple(notes))
+    roles = _role_changes(given, stored) if old and result.valid() else ()
+    return result._replace(findings=tuple(findings), notes=tuple(notes), roles=roles)
+
+
+def _role_changes(given: Sequence[Manifest], stored: Sequence[Manifest]) -> tuple[RoleChange, ...]:
+    if _ROLE_KINDS.isdisjoint(item.kind for item in (*given, *stored)):
+        return ()
+
+    from .role_changes import role_changes  # loads Keystone's models
+
+    return tuple(role_changes(given, stored))
 
 
 def _upgrade_warnings(given: Sequence[Manifest]) -> Iterator[Finding]:

@@ -10,6 +10,7 @@ from moorage.cli.keystone import (
     import_projects,
     manage,
     offboard,
+    review,
     saml_metadata,
 )
 
@@ -29,4 +30,5 @@ command.add_command(import_.command)
 command.add_command(import_projects.command)
 command.add_command(manage.command)
 command.add_command(offboard.command)
+command.add_command(review.command)
 command.add_command(saml_metadata.command)

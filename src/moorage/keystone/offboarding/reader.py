@@ -46,6 +46,9 @@ class Reader:
                 self.gaps.append(Gap("truncated", what, listing.truncation))
         return listing.items
 
+    def has_service(self, type: str) -> bool:
+        return any(item.get("enabled", True) for item in self.items(f"{type} services", "/services", {"type": type}))
+
     def name(self, kind: str, id: str) -> str:
         """Return the name of a domain, project or user, or nothing if it cannot be read."""
         if not id:

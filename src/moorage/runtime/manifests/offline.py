@@ -39,6 +39,18 @@ class Finding(NamedTuple):
     message: str
 
 
+class RoleChange(NamedTuple):
+    """A role assignment that is "added" or "removed", in words."""
+
+    change: str
+    assignment: str
+    backend: str
+    file: str
+
+    def __str__(self) -> str:
+        return f"{self.file}: {self.change} {self.assignment}, in backend {self.backend}"
+
+
 class LintResult(NamedTuple):
     """`admitted` are the valid Moorage objects with their defaults, and `others` are Secrets and ConfigMaps."""
 
@@ -47,6 +59,7 @@ class LintResult(NamedTuple):
     admitted: tuple[JsonObject, ...] = ()
     others: tuple[JsonObject, ...] = ()
     notes: tuple[Note, ...] = ()
+    roles: tuple[RoleChange, ...] = ()
 
     def valid(self, *, strict: bool = False) -> bool:
         return not any(strict or finding.severity == "error" for finding in self.findings)
@@ -54,7 +67,8 @@ class LintResult(NamedTuple):
     def to_wire(self, *, strict: bool = False) -> JsonObject:
         rows = [{name: getattr(finding, name) for name in Finding._fields} for finding in self.findings]
         notes = {"notes": [note._asdict() for note in self.notes]} if self.notes else {}
-        return {"valid": self.valid(strict=strict), "objects": self.objects, "findings": rows, **notes}
+        roles = {"roles": [role._asdict() for role in self.roles]} if self.roles else {}
+        return {"valid": self.valid(strict=strict), "objects": self.objects, "findings": rows, **notes, **roles}
 
 
 def unreadable(why: str) -> JsonObject:

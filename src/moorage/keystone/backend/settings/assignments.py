@@ -66,15 +66,18 @@ def group_names(spec: Spec) -> list[str]:
 
 
 def assignments_of(spec: Spec) -> tuple[Assignment, ...]:
+    return tuple(dict.fromkeys(assignment for assignment, _ in assignments_with_paths(spec)))
+
+
+def assignments_with_paths(spec: Spec) -> Iterator[tuple[Assignment, str]]:
     home = spec.domain.name
-    found = []
-    for group in spec.groups or ():
-        found += [_plain(group.name, item, home) for item in group.role_assignments or ()]
+    for index, group in enumerate(spec.groups or ()):
+        for position, plain in enumerate(group.role_assignments or ()):
+            yield _plain(group.name, plain, home), f"spec.groups[{index}].roleAssignments[{position}]"
 
-        # An entry that bypassed admission must not be read as one for the backend's domain.
-        found += [_extra(group.name, item, home) for item in group.extra_role_assignments or () if item.has_one_scope]
-
-    return tuple(dict.fromkeys(found))
+        for position, extra in enumerate(group.extra_role_assignments or ()):
+            if extra.has_one_scope:  # an entry that bypassed admission must not be read as one for the backend's domain
+                yield _extra(group.name, extra, home), f"spec.groups[{index}].extraRoleAssignments[{position}]"
 
 
 def _project(scope: ProjectScope | None, home: str) -> Project | None:

@@ -1,0 +1,1 @@
+"""Run an access review, and write its report for each kind of reader."""

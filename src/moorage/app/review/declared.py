@@ -1,0 +1,50 @@
+"""List the roles that manifests declare, by names. No login is needed."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from typing import NamedTuple
+
+from pydantic import ValidationError
+
+from moorage.core.meta import Key
+from moorage.keystone.backend.settings.assignments import Assignment, Project, assignments_with_paths
+from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.keystone.types.project import KIND as PROJECT
+from moorage.runtime.manifests.files import Manifest
+
+
+class DeclaredRole(NamedTuple):
+    """`group_domain` is empty if the group's backend is not among the manifests. `path` leads to the entry."""
+
+    assignment: Assignment
+    backend: Key
+    group_domain: str
+    manifest: Manifest
+    path: str
+
+
+def declared_roles(manifests: Sequence[Manifest]) -> Iterator[DeclaredRole]:
+    """Leave out the manifests that do not fit their kind, which `lint` reports."""
+    domains: dict[Key, str] = {}
+    for item in _of_kind(manifests, BACKEND.kind):
+        with suppress(ValidationError):
+            spec = BACKEND.parse(item.object).spec
+            domains[item.key] = spec.domain.name
+            for assignment, path in assignments_with_paths(spec):
+                yield DeclaredRole(assignment, item.key, spec.domain.name, item, path)
+
+    for item in _of_kind(manifests, PROJECT.kind):
+        with suppress(ValidationError):
+            project = PROJECT.parse(item.object)
+            target = Project(project.spec.domain_name, project.project_name)
+            for index, group in enumerate(project.spec.groups or ()):
+                backend = item.key._replace(name=group.backend_ref.name)
+                for position, role in enumerate(group.roles):
+                    path = f"spec.groups[{index}].roles[{position}]"
+                    yield DeclaredRole(
+                        Assignment(group.name, role, target), backend, domains.get(backend, ""), item, path
+                    )
+
+
+def _of_kind(manifests: Iterable[Manifest], kind: str) -> Iterator[Manifest]:
+    return (item for item in manifests if item.kind == kind)

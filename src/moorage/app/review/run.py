@@ -1,0 +1,39 @@
+"""Read everyone's access from a cloud. Only GET requests are sent."""
+
+from collections.abc import Iterator
+from datetime import UTC, datetime
+from operator import attrgetter
+
+from openstack.config.cloud_region import CloudRegion
+
+from moorage.app.offboarding.delegated import usable_grants
+from moorage.app.offboarding.run import with_system_scope
+from moorage.delegation.admin.cloud import SERVICE_TYPE, Cloud
+from moorage.keystone.audit.api import Api
+from moorage.keystone.offboarding.reader import recording
+from moorage.keystone.review.credentials import credential_rows, grant_rows
+from moorage.keystone.review.facts import Facts, read_facts
+from moorage.keystone.review.model import Filters, Review, Row, Source
+from moorage.keystone.review.reading import Reading
+from moorage.keystone.review.roles import Locate, assigned_rows
+
+
+def review_access(region: CloudRegion, delegation_endpoint: str | None, locate: Locate, filters: Filters) -> Review:
+    region = with_system_scope(region, Api(region), "reader") or region
+    reading = Reading(Api(region))
+    date = datetime.now(UTC).date().isoformat()
+    facts = read_facts(reading)
+
+    delegated = (*credential_rows(reading, facts), *_grants(reading, facts, region, delegation_endpoint))
+    rows = [*filter(filters.admit, assigned_rows(facts, locate, date))]
+    rows += (row._replace(first_seen=date) for row in delegated if filters.admit(row))
+
+    rows.sort(key=attrgetter("order"))
+    return Review(reading.api.url, date, rows, reading.gaps, frozenset(reading.unread), filters)
+
+
+def _grants(reading: Reading, facts: Facts, region: CloudRegion, endpoint: str | None) -> Iterator[Row]:
+    with reading.of(Source.GRANT):
+        if endpoint or reading.has_service(SERVICE_TYPE):
+            with recording(reading.gaps, "grants"):
+                yield from grant_rows(reading, facts, usable_grants(Cloud(region, endpoint), {}))

@@ -1,0 +1,167 @@
+"""The terms of an access review. A report stores them, so a field's name and meaning cannot change."""
+
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import Final, NamedTuple
+
+from moorage.openstack.audit.findings import Gap
+
+UNDECLARED: Final = "undeclared"
+
+
+class Source(StrEnum):
+    DIRECT = "direct"
+    GROUP = "group"
+    MAPPED_GROUP = "mapped-group"
+    APPLICATION_CREDENTIAL = "application-credential"
+    EC2_CREDENTIAL = "ec2-credential"
+    TRUST = "trust"
+    GRANT = "grant"
+
+
+ASSIGNED: Final = (Source.DIRECT, Source.GROUP, Source.MAPPED_GROUP)
+"""The sources of the roles in the token of a login."""
+
+
+class Person(NamedTuple):
+    """A user, or the service or workload that holds a grant.
+
+    `state` is empty, "disabled", "missing", or "unknown" if the user could not be read.
+    """
+
+    id: str
+    name: str = ""
+    domain: str = ""
+    kind: str = "user"
+    state: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.name}@{self.domain}" if self.name and self.domain else self.name or self.id
+
+    @property
+    def can_log_in(self) -> bool:
+        """Keystone's federated login ignores that a guest is disabled."""
+        return self.state in ("", "unknown") or (self.kind, self.state) == ("guest", "disabled")
+
+
+class Place(NamedTuple):
+    """A project, a domain or the system. `domain` is the name of a project's domain."""
+
+    kind: str
+    id: str
+    name: str = ""
+    domain: str = ""
+    is_disabled: bool = False
+
+    def __str__(self) -> str:
+        if self.kind == "system":
+            return "system"
+        return f"{self.kind} {self.name or self.id}" + (f"@{self.domain}" if self.domain else "")
+
+
+class Role(NamedTuple):
+    id: str
+    name: str
+
+
+class Row(NamedTuple):
+    """One reason why a person has a role on a scope.
+
+    Args:
+        via: the group, or a description of the credential, trust or grant.
+        credential: the ID of that credential, trust or grant.
+        inherited_from, implied_by: the scope and the role of the assignment, if they differ from the row's.
+        declared: the file and line that declare the assignment, UNDECLARED, or empty if no manifest was compared.
+    """
+
+    person: Person
+    role: Role
+    scope: Place
+    source: Source
+    via: str = ""
+    credential: str = ""
+    inherited_from: str = ""
+    implied_by: str = ""
+    expires_at: str = ""
+    declared: str = ""
+    first_seen: str = ""
+
+    @property
+    def access(self) -> tuple[str, ...]:
+        """Identifies what the row allows. It survives a rename, and a move from one group to another."""
+        return self.person.id, self.role.id, self.scope.kind, self.scope.id, self.credential
+
+    @property
+    def is_usable(self) -> bool:
+        return self.person.can_log_in and not self.scope.is_disabled
+
+    @property
+    def order(self) -> tuple[object, ...]:
+        """Administrators come first."""
+        return self.role.name.lower() != "admin", str(self.person), str(self.scope), self.role.name, self.reason
+
+    @property
+    def reason(self) -> str:
+        parts = [f"{self.source.replace('-', ' ')} {self.via}".rstrip()]
+        if self.inherited_from:
+            parts.append(f"inherited from {self.inherited_from}")
+        if self.implied_by:
+            parts.append(f"implied by {self.implied_by}")
+        if self.expires_at:
+            parts.append(f"until {self.expires_at}")
+        return ", ".join(parts)
+
+    @property
+    def note(self) -> str:
+        marks = [f"{self.person.state} user"] if self.person.state else []
+        if self.scope.is_disabled:
+            marks.append(f"disabled {self.scope.kind}")
+        return ", ".join(marks)
+
+
+class Filters(NamedTuple):
+    """Each is a name or an ID. `domain` matches the domain of the scope."""
+
+    project: str = ""
+    domain: str = ""
+    user: str = ""
+    role: str = ""
+
+    def admit(self, row: Row) -> bool:
+        scope, person = row.scope, row.person
+        domain = scope.name if scope.kind == "domain" else scope.domain
+        candidates = (
+            (scope.id, scope.name, f"{scope.name}@{scope.domain}") if scope.kind == "project" else (),
+            (domain,),
+            (person.id, person.name, str(person)),
+            row.role,
+        )
+        return all(
+            wanted.casefold() in map(str.casefold, names)
+            for wanted, names in zip(self, candidates, strict=True)
+            if wanted
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class Changes:
+    """The differences from an earlier report. `unconfirmed` are its rows whose source could not be read this time."""
+
+    since: str
+    was_complete: bool
+    gained: list[Row]
+    lost: list[Row]
+    unconfirmed: list[Row]
+
+
+@dataclass(frozen=True, slots=True)
+class Review:
+    """`unread` are the sources of which `gaps` may hide rows."""
+
+    url: str
+    date: str
+    rows: list[Row]
+    gaps: list[Gap] = field(default_factory=list)
+    unread: frozenset[Source] = frozenset()
+    filters: Filters = field(default_factory=Filters)
+    changes: Changes | None = None

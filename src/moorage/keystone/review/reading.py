@@ -1,0 +1,83 @@
+"""Send a review's requests, and record which sources of access each failure may hide."""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from typing import Final
+
+from moorage.core.meta import JsonObject
+from moorage.keystone.audit.api import Api
+from moorage.keystone.offboarding.reader import Reader, recording
+from moorage.openstack.audit.findings import Gap
+from moorage.openstack.identity.directory import is_mapped_id
+from moorage.openstack.identity.errors import IncompleteList, NotFound, ServerFailed, Unreachable
+from moorage.openstack.identity.requests import member, quoted
+from moorage.progress import tracked
+
+from .model import Source
+
+_CONCURRENT: Final = 8
+
+
+class Reading(Reader):
+    def __init__(self, api: Api) -> None:
+        super().__init__(api)
+        self.unread: set[Source] = set()
+        self._directory_fails = False
+
+    @contextmanager
+    def of(self, *sources: Source) -> Iterator[None]:
+        """Count these sources as unread if the block records a gap."""
+        known = len(self.gaps)
+        yield
+        if len(self.gaps) > known:
+            self.unread.update(sources)
+
+    def find(self, kind: str, id: str) -> JsonObject:
+        """Return a user, group or role, which is empty if Keystone says that it does not exist."""
+        try:
+            return member(self.api.get(f"/{kind}s/{quoted(id)}"), kind, "id")
+        except NotFound as error:
+            if error.is_keystones:
+                return {}
+            raise
+
+    def whole_list(self, path: str, query: Mapping[str, str] | None = None) -> list[JsonObject]:
+        listing = self.api.read_list(path, path.rpartition("/")[2], query)
+        if not listing.is_complete:
+            raise IncompleteList(f"GET {path}", listing.truncation)
+        return listing.items
+
+    def each[Value](
+        self, what: str, ids: Sequence[str], read: Callable[[str], Value], *, is_proven: bool = False
+    ) -> dict[str, Value]:
+        """Return the results by ID, and record a gap for each failure.
+
+        A request for a directory's user or group makes Keystone bind, so those run one at a time, and end at the first
+        failure. `is_proven` says that the directories have already answered for these IDs.
+        """
+        found: dict[str, Value] = {}
+        skipped: list[str] = []
+
+        def attempt(id: str) -> None:
+            if self._directory_fails and is_mapped_id(id):
+                skipped.append(id)
+                return
+
+            with recording(self.gaps, f"{what} {id}"):
+                try:
+                    found[id] = read(id)
+                except ServerFailed, Unreachable:
+                    self._directory_fails |= is_mapped_id(id)
+                    raise
+
+        serial = set() if is_proven else set(filter(is_mapped_id, ids))
+        for id in tracked(f"reading each {what}", sorted(serial)):
+            attempt(id)
+        with ThreadPoolExecutor(_CONCURRENT) as pool:
+            list(pool.map(attempt, (id for id in ids if id not in serial)))
+
+        if skipped:
+            why = "a directory fails, and more requests could lock its bind account or block Keystone"
+            self.gaps.append(Gap("failed", f"{what}: {len(skipped)} more", why))
+        return found

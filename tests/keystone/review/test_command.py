@@ -1,0 +1,63 @@
+"""What a review says when it cannot see everything. test_real_keystone.py compares it with real logins."""
+
+import json
+
+import pytest
+from tests.fakes.keystone.permissive import error, serving
+from tests.keystone.review.harness import named, report, run
+
+pytestmark = pytest.mark.slow
+
+GROUPS = [f"{number}" * 64 for number in range(3)]
+"""IDs as a directory's groups have them."""
+BOB = {"id": "bob", "name": "bob", "domain_id": "default"}
+
+
+@pytest.fixture
+def fake():
+    with serving() as keystone:
+        keystone.objects["/projects/web"] = {"id": "web", "name": "web", "domain_id": "default"}
+        for id in GROUPS:
+            keystone.objects[f"/groups/{id}"] = {"id": id, "name": f"group-{id[0]}", "domain_id": "default"}
+            keystone.objects[f"/groups/{id}/users/bob"] = BOB
+            keystone.assignments.append(
+                {"group": {"id": id}, "role": {"id": "member-id"}, "scope": {"project": {"id": "web"}}}
+            )
+        yield keystone
+
+
+def test_failing_directory_is_asked_once_and_nobody_is_reported_as_lost(fake, tmp_path):
+    first = report(tmp_path, fake.environment)
+    (tmp_path / "old.json").write_text(json.dumps(first))
+    assert named(first["rows"]) == {("bob", "member", "web", "group")}
+
+    fake.requests.clear()
+    fake.intercept = lambda request: error(500) if request.startswith("GET /groups/") else None
+    second = report(tmp_path, fake.environment, "--old", "old.json", status=3)
+
+    assert (second["complete"], second["lost"], len(second["unconfirmed"])) == (False, [], 1)
+    assert sum(request.startswith("GET /groups/") for request in fake.requests) == 1
+
+
+def test_truncated_list_of_members_is_a_gap(fake, tmp_path):
+    fake.truncated.add(f"/groups/{GROUPS[0]}/users")
+
+    done = run(tmp_path, fake.environment)
+
+    assert done.returncode == 3
+    assert f"group {GROUPS[0]}" in done.stdout.partition("NOT SEEN")[2]
+
+
+def test_guests_whose_groups_keystone_does_not_store_are_a_gap(fake, tmp_path):
+    fake.add_provider("acme")
+    fake.objects["/users/dana"] = {"id": "dana", "name": "dana", "domain_id": "default", "idp_id": "acme"}
+
+    assert [gap["id"] for gap in report(tmp_path, fake.environment, status=3)["notSeen"]] == ["unsupported"]
+
+
+def test_narrowed_report_is_compared_only_with_the_same_options(fake, tmp_path):
+    narrowed = report(tmp_path, fake.environment, "--role", "admin")
+    (tmp_path / "old.json").write_text(json.dumps(narrowed))
+
+    assert narrowed["rows"] == []
+    assert run(tmp_path, fake.environment, "--old", "old.json").returncode == 2

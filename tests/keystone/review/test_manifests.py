@@ -1,0 +1,67 @@
+"""The roles that manifests declare: where they stand, and how a commit changes them."""
+
+import pytest
+import yaml
+from tests.keystone.project.harness import entry, project
+from tests.keystone.state.harness import directory
+
+from moorage.app.offline.lint import lint_files
+from moorage.app.review.locations import Locations
+from moorage.keystone.review.model import Place
+from moorage.keystone.review.roles import GroupRole
+from moorage.runtime.manifests.files import load
+
+OPTICS = Place("project", "id", "optics", "corp")
+
+
+def write(path, *documents):
+    path.write_text(yaml.safe_dump_all(documents))
+    return [str(path)]
+
+
+def changes(folder, old, new):
+    result = lint_files(write(folder / "new.yaml", *new), write(folder / "old.yaml", *old))
+    assert result.valid(), result.findings
+    return [(role.change, role.assignment.split("'")[1]) for role in result.roles]
+
+
+def test_lint_lists_added_and_removed_roles_with_admin_first(tmp_path):
+    old = [directory("reader"), project()]
+    new = [directory("reader", "admin"), project(groups=[entry("staff", "manager")])]
+
+    assert changes(tmp_path, old, new) == [("added", "admin"), ("removed", "member"), ("added", "manager")]
+
+
+def test_removed_file_removes_its_roles(tmp_path):
+    assert changes(tmp_path, [directory(), project()], [directory()]) == [("removed", "member")]
+
+
+def test_rename_or_a_move_to_a_teams_file_is_no_change(tmp_path):
+    backend = directory()
+    backend["spec"]["groups"] = [
+        {"name": "staff", "roleAssignments": [{"role": "member", "project": {"name": "optics"}}]}
+    ]
+
+    assert changes(tmp_path, [project()], [project(name="photonics")]) == []
+    assert changes(tmp_path, [backend], [directory(), project()]) == []
+
+
+@pytest.mark.parametrize(
+    ("role", "line"),
+    [
+        (GroupRole("Staff", "corp", "member", "", OPTICS, inherited=False), "- member"),
+        (GroupRole("staff", "corp", "reader", "", Place("domain", "id", "corp"), inherited=False), "- domain: true"),
+        (GroupRole("staff", "corp", "member", "", OPTICS, inherited=True), None),
+        (GroupRole("staff", "acme", "member", "", OPTICS, inherited=False), None),
+        (GroupRole("staff", "corp", "member", "", OPTICS._replace(domain="other"), inherited=False), None),
+        (None, None),
+    ],
+)
+def test_assignment_is_found_at_its_line(tmp_path, role, line):
+    file = tmp_path / "cloud.yaml"
+    place = Locations(load(write(file, directory("reader"), project())).manifests)(role)
+
+    if line is None:
+        assert place == "undeclared"
+    else:
+        assert file.read_text().splitlines()[int(place.rpartition(":")[2]) - 1].strip() == line

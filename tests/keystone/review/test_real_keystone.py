@@ -1,0 +1,146 @@
+"""On generated clouds, a review has exactly the roles of every person's real token."""
+
+import json
+import random
+from collections import defaultdict
+from itertools import product
+
+import pytest
+import yaml
+from tests.keystone.project.harness import entry, manifest
+from tests.keystone.review.harness import named, report
+from tests.real.cloud_in_use import GROUP, cloud_in_use
+from tests.real.existing_cloud import CLOUD
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+
+PASSWORD = "Long-enough-1"
+EC2_SECRET = "ec2-secret-xyzzy"
+ASSIGNED = ("direct", "group", "mapped-group")
+
+
+class Site:
+    """Two local users, one of the directory and a guest, with groups of each kind and nested projects."""
+
+    def __init__(self, in_use, folder):
+        self.cloud = cloud = in_use.cloud
+        self.in_use = in_use
+        self.folder = folder
+
+        self.roles = {role["name"]: role["id"] for role in cloud.admin("GET", "/roles")["roles"]}
+        self.domain = self.create("domain", name="lab")
+        self.roles["lead"] = self.create("role", name="lead", domain_id=self.domain)
+        cloud.admin("PUT", f"/roles/{self.roles['lead']}/implies/{self.roles['member']}")
+
+        self.projects = []
+        for name in ("top", "middle", "bottom"):
+            parent = self.projects[-1] if self.projects else self.domain
+            self.projects.append(self.create("project", name=name, domain_id=self.domain, parent_id=parent))
+
+        self.users = {name: self.create("user", name=name, password=PASSWORD) for name in ("ann", "ben", "auditor")}
+        cloud.admin("PUT", f"/system/users/{self.users['auditor']}/roles/{self.roles['reader']}")
+        self.users |= in_use.user_ids()
+
+        self.groups = {"local": self.create("group", name="local", domain_id=self.domain)}
+        cloud.admin("PUT", f"/groups/{self.groups['local']}/users/{self.users['ann']}")
+        for key, domain, name in (("directory", "corp", GROUP), ("mapped", "acme", "staff")):
+            (found,) = cloud.admin("GET", f"/domains?name={domain}")["domains"]
+            self.groups[key] = cloud.admin("GET", f"/groups?domain_id={found['id']}&name={name}")["groups"][0]["id"]
+
+    def create(self, kind, **fields):
+        return self.cloud.admin("POST", f"/{kind}s", {kind: fields})[kind]["id"]
+
+    def login(self, name):
+        if name == "alice":
+            return self.in_use.federated_login(name)
+        return self.cloud.login(name, *(("u0-password", "corp") if name == "u0" else (PASSWORD,)))
+
+    def review(self, *args):
+        auditor = {"OS_USERNAME": "auditor", "OS_USER_DOMAIN_NAME": "Default", "OS_PASSWORD": PASSWORD}
+        return report(self.folder, auditor | {"OS_AUTH_URL": self.cloud.url, "OS_SYSTEM_SCOPE": "all"}, *args)
+
+    def possible_assignments(self):
+        actors = [f"groups/{id}" for id in self.groups.values()]
+        actors += [f"users/{self.users[name]}" for name in ("ben", "u0", "alice")]
+        targets = [f"domains/{self.domain}", *(f"projects/{id}" for id in self.projects)]
+
+        for actor, role in product(actors, ("reader", "member", "lead")):
+            for target in targets:
+                yield f"/{target}/{actor}/roles/{self.roles[role]}"
+                yield f"/OS-INHERIT/{target}/{actor}/roles/{self.roles[role]}/inherited_to_projects"
+            if role != "lead":
+                yield f"/system/{actor}/roles/{self.roles[role]}"
+
+
+@pytest.fixture(scope="module", params=[30, pytest.param(25, marks=pytest.mark.acceptance)])
+def site(request, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("review")
+    with cloud_in_use(folder, release=request.param, kolla=True) as in_use:
+        yield Site(in_use, folder)
+
+
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.acceptance) for seed in range(1, 4))])
+def test_roles_equal_those_of_each_login(site, seed):
+    paths = random.Random(seed).sample([*site.possible_assignments()], 12)
+    for path in paths:
+        site.cloud.admin("PUT", path)
+
+    reviewed = defaultdict(set)
+    for row in site.review()["rows"]:
+        if row["source"] in ASSIGNED:
+            reviewed[row["person"]["id"], row["scope"]["kind"], row["scope"]["id"]].add(row["role"]["name"])
+
+    scopes = [("system", "all"), ("domain", site.domain), *(("project", id) for id in site.projects)]
+    expected, found = {}, {}
+    for name in ("ann", "ben", "u0", "alice"):
+        login = site.login(name)
+        for kind, id in scopes:
+            if (name, kind) == ("alice", "system"):  # Keystone fails to give a federated token this scope
+                continue
+            scope = {kind: {"all": True} if kind == "system" else {"id": id}}
+            expected[name, kind, id] = site.cloud.roles_in(scope, login)
+            found[name, kind, id] = reviewed[site.users[name], kind, id]
+
+    for path in paths:
+        site.cloud.admin("DELETE", path)
+    assert any(expected.values())
+    assert found == expected
+
+
+def test_sources_declarations_and_changes(site):
+    cloud, top = site.cloud, site.projects[0]
+    (site.folder / "old.json").write_text(json.dumps(site.review()))
+    team = manifest({"name": "keystone"}, "top", domainName="lab", groups=[entry(GROUP, "reader")])
+    (site.folder / "team.yaml").write_text(yaml.safe_dump(team))
+
+    cloud.admin("PUT", f"/projects/{top}/groups/{site.groups['directory']}/roles/{site.roles['reader']}")
+    cloud.admin("PUT", f"/projects/{top}/users/{site.users['ann']}/roles/{site.roles['reader']}")
+    token = {"X-Auth-Token": cloud.login("ann", PASSWORD, scope={"project": {"id": top}}).token}
+    trust = {"trustor_user_id": site.users["ann"], "trustee_user_id": site.users["ben"], "impersonation": True}
+    blob = json.dumps({"access": "key", "secret": EC2_SECRET})
+    for path, body in {
+        f"/users/{site.users['ann']}/application_credentials": {"application_credential": {"name": "ci"}},
+        "/OS-TRUST/trusts": {"trust": trust | {"project_id": top, "roles": [{"name": "reader"}]}},
+        "/credentials": {"credential": {"type": "ec2", "user_id": site.users["ann"], "project_id": top, "blob": blob}},
+    }.items():
+        assert cloud.request("POST", path, body, token).status == 201
+    cloud.admin("PATCH", f"/projects/{site.projects[1]}", {"project": {"name": "renamed"}})
+
+    result = site.review("--old", "old.json", "-f", "team.yaml")
+
+    assert named(result["gained"]) == {
+        ("u0", "reader", "top", "group"),
+        ("ann", "reader", "top", "direct"),
+        ("ann", "reader", "top", "application-credential"),
+        ("ann", "(the owner's roles)", "top", "ec2-credential"),
+        ("ben", "reader", "top", "trust"),
+    }
+    assert result["lost"] == []
+    declared = {row["source"]: row["declared"] for row in result["gained"]}
+    assert (declared["group"].partition(":")[0], declared["direct"]) == ("team.yaml", "undeclared")
+    assert EC2_SECRET not in json.dumps(result)
+    assert any(row["source"] == "mapped-group" and row["expiresAt"] for row in result["rows"])
+
+
+def test_administrators_usual_login_sees_everything(site):
+    assert report(site.folder, {"OS_CLIENT_CONFIG_FILE": str(site.cloud.clouds_yaml), "OS_CLOUD": CLOUD})["complete"]
