@@ -31,6 +31,13 @@ if TYPE_CHECKING:
 @filename_option
 @os_cloud_option
 @click.option("--delete", is_flag=True, help="Plan the deletion of the manifests' backends and projects.")
+@click.option(
+    "--old",
+    multiple=True,
+    metavar="PATH",
+    help="For a Keystone that Moorage deploys: the manifests that are in effect. Repeatable.",
+    shell_complete=completers.paths,
+)
 @current_option
 @click.option(
     "--kubeconfig",
@@ -55,6 +62,7 @@ def command(
     filenames: tuple[str, ...],
     os_cloud: str | None,
     delete: bool,
+    old: tuple[str, ...],
     current: tuple[Path, ...],
     kubeconfig: str | None,
     context: str | None,
@@ -65,10 +73,13 @@ def command(
     federation_metadata_allow_cidrs: str,
     output: str,
 ) -> None:
-    """Show what manifests would change in an existing Keystone.
+    """Show what manifests would change in a Keystone.
 
     Use `plan` for the backends and projects of an ExternalKeystone, to compare manifests with what that cloud has. Use
     `diff` to compare them with the objects that Moorage has stored on a cluster or one machine.
+
+    For a Keystone that Moorage deploys, name the previous manifests with --old. The plan then needs no cluster, treats
+    backends and projects that only --old has as deleted, and counts the affected users.
 
     Marks the changes that may widen access, cut access or change user IDs. It needs a system reader or an
     administrator, writes nothing, and uses a cluster only with --kubeconfig or --context.
@@ -81,6 +92,7 @@ def command(
     with long_imports():
         import asyncio
 
+        from moorage.app.plan.deployed import plan_commit
         from moorage.app.plan.resources import load, refuse_other_systems
         from moorage.app.plan.simulation import simulate
         from moorage.app.plan.stand_ins import with_stand_ins
@@ -89,10 +101,14 @@ def command(
         from moorage.runtime import logs
 
     check_state_options("out", "prune")
+    if old and (delete or current or kubeconfig or context or state):
+        raise click.UsageError("--old cannot be combined with --delete, --current, --kubeconfig, --context or --state")
+
     logs.configure_for_command()
     target = Target(kubeconfig, context, namespace if kubeconfig or context else namespace or "default")
     manifests, skipped, _ = read_manifests(all_paths(filenames, paths), target)
-    if not prune:
+    previous = read_manifests(old, target).manifests if old else ()
+    if not (prune or old):
         refuse_other_systems(manifests)
 
     allowed = allowed_networks(federation_metadata_allow_cidrs)
@@ -119,6 +135,8 @@ def command(
 
             request = Request(manifests, namespace or "default", delete, prune, skipped)
             report = asyncio.run(Session(state, out, cloud, request, allowed).plan(complete))
+        elif old:
+            report = asyncio.run(plan_commit(previous, manifests, namespace or "default", cloud, allowed))
         elif kubeconfig or context:
             report = with_client(target, work)
         else:

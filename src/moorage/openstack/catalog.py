@@ -30,7 +30,7 @@ class Endpoint:
         return f"the {self.type} service" + (f" of region {self.region}" if self.region else "")
 
 
-async def read_catalog(identity: Caller, *, prefers_internal: bool) -> list[Endpoint]:
+async def read_catalog(identity: Caller, *, prefers_internal: bool | None) -> list[Endpoint]:
     """List each service once per region. Raises IdentityError.
 
     A token's own catalog would not do: it ages with the token, and omits some addresses for the system scope.
@@ -53,11 +53,13 @@ async def read_catalog(identity: Caller, *, prefers_internal: bool) -> list[Endp
     return [*(found[key] for key in sorted(found)), *(Endpoint(type_, "", "") for type_ in sorted(without_address))]
 
 
-def _interfaces(keystone_url: str, addresses: Sequence[JsonObject], *, prefers_internal: bool) -> tuple[str, ...]:
-    """Prefer the interface through which Keystone itself is reached."""
+def _interfaces(
+    keystone_url: str, addresses: Sequence[JsonObject], *, prefers_internal: bool | None
+) -> tuple[str, ...]:
+    """Without a preference, prefer the interface through which Keystone itself is reached."""
     base = keystone_url.removesuffix("/v3")
     own = {item["interface"] for item in addresses if item["url"].rstrip("/").removesuffix("/v3") == base}
-    is_internal = prefers_internal or ("internal" in own and "public" not in own)
+    is_internal = ("internal" in own and "public" not in own) if prefers_internal is None else prefers_internal
     return ("internal", "public") if is_internal else ("public", "internal")
 
 

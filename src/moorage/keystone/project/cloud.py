@@ -88,14 +88,19 @@ class Cloud:
     keystone: ExternalKeystone | None = None
     """None if Moorage deploys it."""
 
+    @property
+    def _is_in_cluster(self) -> bool:
+        """Whether the internal addresses apply. A plan for a deployed Keystone runs outside its cluster."""
+        return self.keystone is None and not self.ctx.is_command
+
     async def shared[Value](self, what: Hashable, max_age: timedelta, read: Callable[[], Awaitable[Value]]) -> Value:
         now = self.ctx.now()
         return await self.reads.get(what, now - max_age, now, read)
 
     async def endpoints(self, max_age: timedelta) -> list[Endpoint]:
-        is_deployed = self.keystone is None
+        is_internal = None if self.keystone else self._is_in_cluster
         return await self.shared(
-            "catalog", max_age, lambda: catalog.read_catalog(self.identity, prefers_internal=is_deployed)
+            "catalog", max_age, lambda: catalog.read_catalog(self.identity, prefers_internal=is_internal)
         )
 
     async def call(self, endpoint: Endpoint, method: str, target: str, body: JsonObject | None = None) -> JsonObject:
@@ -121,7 +126,7 @@ class Cloud:
         if not url:
             raise NotConnected("the catalog", "the catalog has no internal or public address for it")
 
-        allows_cleartext = self.keystone is None or self.keystone.spec.allow_cleartext
+        allows_cleartext = self.keystone.spec.allow_cleartext if self.keystone else self._is_in_cluster
         if why := auth_url_fault(url, allow_cleartext=allows_cleartext):
             raise NotConnected("the catalog", f"its address in the catalog {why}")
 
