@@ -7,7 +7,8 @@ import sqlite3
 import stat
 import tarfile
 import threading
-from contextlib import closing
+import zlib
+from contextlib import closing, suppress
 
 import pytest
 
@@ -154,13 +155,24 @@ def test_unusable_arguments_exit_2(moorage, words, message):
     assert message in done.stderr
 
 
+def damaged(whole, start):
+    """Flip the first byte from `start` that matters. A flipped distance into a run of zeros gives the same content."""
+    for at in range(start, len(whole)):
+        flipped = whole[:at] + bytes([whole[at] ^ 0x55]) + whole[at + 1 :]
+        with suppress(OSError, EOFError, zlib.error):
+            if gzip.decompress(flipped) == gzip.decompress(whole):
+                continue
+        return flipped
+    raise AssertionError("no byte matters")
+
+
 def test_a_truncated_or_bit_flipped_archive_is_refused(backup):
     whole = backup.read_bytes()
     for at in [*range(10, len(whole) - 30, 23), *range(len(whole) - 8, len(whole))]:
         backup.write_bytes(whole[:at])
         refused(backup, "damaged|not a Moorage backup")
     for at in [len(whole) // 4, len(whole) // 2, len(whole) - 6, len(whole) - 1]:
-        backup.write_bytes(whole[:at] + bytes([whole[at] ^ 0x55]) + whole[at + 1 :])
+        backup.write_bytes(damaged(whole, at))
         refused(backup, "Nothing was restored|not a Moorage backup")
 
 

@@ -30,7 +30,7 @@ _GROUPS = {
         "mapping": ("mapping", "Test mapping rules without a server."),
         "render": ("render", "Write the objects and files that manifests produce."),
         "export": ("export", "Write the files that attach backends to an existing cloud."),
-        "plan": ("plan", "Show what manifests would change in an existing Keystone."),
+        "plan": ("plan", "Show what manifests would change in a Keystone."),
         "diff": ("diff", "Show what apply would change on a cluster or one machine."),
         "apply": ("apply", "Create or update the objects in manifests."),
         "delete": ("delete", "Delete resources and wait until they are gone."),

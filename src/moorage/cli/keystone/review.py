@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 _TIMEOUT: Final = 120
 
 
-@click.command("review", short_help="List everyone's access to any Keystone, and why they have it.")
+@click.command("review", short_help="List who has which role in any Keystone, and why.")
 @os_cloud_option
 @filename_option
 @click.option("--old", type=click.Path(path_type=Path), metavar="FILE", help="Compare with this earlier JSON report.")
