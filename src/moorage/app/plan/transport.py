@@ -88,7 +88,7 @@ class Transport(ABC):
         self.writes = 0
         self._token = token | {"expires_at": "9999-01-01T00:00:00Z"}
         self._lock = asyncio.Lock()
-        self._keystone_url = ""
+        self._keystone_urls: set[str] = set()
 
     @abstractmethod
     def get(self, path: str, query: Query) -> JsonObject: ...
@@ -115,11 +115,11 @@ class Transport(ABC):
 
         if "X-Auth-Token" not in dict(call.headers):
             if body and "password" in body["auth"]["identity"]:  # the controllers' password is only a placeholder
-                self._keystone_url = base
+                self._keystone_urls.add(base)
                 return Response(201, {"x-subject-token": "placeholder"}, wire.dumps({"token": self._token}))
             return self.send_anonymously(base, call, timeout)
 
-        if base != self._keystone_url:
+        if base not in self._keystone_urls:
             path = base + path
 
         if call.method == "GET":
