@@ -100,8 +100,8 @@ def _maps_any_name(backend: KeystoneIdentityBackend) -> bool:
 
 def _beyond_capacity(backend: KeystoneIdentityBackend, declared: list[Assignment]) -> dict[Assignment, Obstacle]:
     """Refuse the new entries that do not fit. The recorded ones stay, so that no project displaces another."""
-    room = MAX_ASSIGNMENTS - len(assignments_of(backend.spec))
-    if len(declared) <= room:
+    remaining_capacity = MAX_ASSIGNMENTS - len(assignments_of(backend.spec))
+    if len(declared) <= remaining_capacity:
         return {}
 
     recorded = {
@@ -110,10 +110,10 @@ def _beyond_capacity(backend: KeystoneIdentityBackend, declared: list[Assignment
         for grant in group.grants
     }
     new = [item for item in declared if item.alias not in recorded]
-    room_for_new = max(room - (len(declared) - len(new)), 0)
+    capacity_for_new = max(remaining_capacity - (len(declared) - len(new)), 0)
 
     why = (
         f"backend {backend.metadata.name} has reached its limit of {MAX_ASSIGNMENTS} role assignments."
         " Leave out implied roles, or unused entries"
     )
-    return dict.fromkeys(new[room_for_new:], Obstacle("TooManyAssignments", why))
+    return dict.fromkeys(new[capacity_for_new:], Obstacle("TooManyAssignments", why))
