@@ -1,6 +1,7 @@
 """The audit's fake Keystone with users, groups and filtered assignments. It also serves grants and stacks."""
 
 import hashlib
+import json
 
 from tests.fakes.keystone.permissive import DEFAULT, FakeKeystone, error
 
@@ -57,9 +58,10 @@ class FakeCloud(FakeKeystone):
         self.add_ec2(user, user)
         self.add_trust(user, "heat")
 
-    def add_ec2(self, user, access, **fields):
-        fields |= {"user_id": user, "type": "ec2", "project_id": "lab", "tenant_id": "lab", "secret": EC2_SECRET}
-        return self.add("credentials", hashlib.sha256(access.encode()).hexdigest(), access=access, **fields)
+    def add_ec2(self, user, access, trust_id=None):
+        blob = json.dumps({"access": access, "secret": EC2_SECRET, "trust_id": trust_id})
+        id = hashlib.sha256(access.encode()).hexdigest()
+        return self.add("credentials", id, user_id=user, type="ec2", project_id="lab", blob=blob)
 
     def add_trust(self, trustor, trustee, **fields):
         fields |= {"trustor_user_id": trustor, "trustee_user_id": trustee, "project_id": "lab", "impersonation": True}
@@ -97,7 +99,11 @@ class FakeCloud(FakeKeystone):
             status, page = super()._read(path, query)
             return status, page | {"users": page["users"] + self.records}
         if parts[-1] == "OS-EC2":
-            return super()._read("/credentials", {"user_id": parts[1], "type": "ec2"})
+            status, page = super()._read("/credentials", {"user_id": parts[1], "type": "ec2"})
+            keys = [
+                json.loads(item["blob"]) | {"user_id": parts[1], "tenant_id": "lab"} for item in page["credentials"]
+            ]
+            return status, page | {"credentials": keys}
         if parts[-1] == "service-grants":
             return 200, {"service_grants": super()._read(path, query)[1]["service-grants"], "links": {"next": None}}
         if path == "/role_assignments":

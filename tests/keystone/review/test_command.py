@@ -45,11 +45,12 @@ def test_truncated_list_of_members_is_a_gap(fake, tmp_path):
     done = run(tmp_path, fake.environment)
 
     assert done.returncode == 3
-    assert f"group {GROUPS[0]}" in done.stdout.partition("NOT SEEN")[2]
+    assert GROUPS[0] in done.stdout.partition("NOT SEEN")[2]
 
 
 def test_guests_whose_groups_keystone_does_not_store_are_a_gap(fake, tmp_path):
     fake.add_provider("acme")
+    fake.assignments.append(fake.assignments[0] | {"group": {"id": "staff"}})
     fake.objects["/users/dana"] = {"id": "dana", "name": "dana", "domain_id": "default", "idp_id": "acme"}
 
     assert [gap["id"] for gap in report(tmp_path, fake.environment, status=3)["notSeen"]] == ["unsupported"]

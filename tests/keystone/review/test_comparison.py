@@ -41,7 +41,7 @@ def test_administrators_come_first():
 @pytest.mark.parametrize(
     ("row", "edit", "is_lost"),
     [
-        (MEMBER, {"person": ALICE._replace(state="disabled")}, True),
+        (MEMBER, {"person": ALICE._replace(state="disabled", can_log_in=False)}, True),
         (MEMBER, {"scope": OPTICS._replace(is_disabled=True)}, True),
         (MEMBER, {"person": ALICE._replace(state="unknown")}, False),
         (GUEST, {"person": GUEST.person._replace(state="disabled")}, False),

@@ -15,7 +15,7 @@ from moorage.apiserver.patch import merge_patch
 from moorage.app.state import file
 from moorage.core.errors import ExternalError, InputError, RefusedError
 from moorage.core.pause import PAUSE
-from moorage.keystone.audit.api import Api
+from moorage.keystone.access.api import Api
 from moorage.keystone.types.backend import RECLAIM
 from moorage.openstack.identity.errors import error_of
 

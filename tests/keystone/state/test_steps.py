@@ -15,7 +15,7 @@ from moorage.app.state.file import read_state
 from moorage.app.state.history import history_after
 from moorage.app.state.journal import Journal
 from moorage.core.errors import InputError
-from moorage.keystone.audit.api import Api
+from moorage.keystone.access.api import Api
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Support for InfluxDB")]
 

@@ -12,8 +12,8 @@ from moorage.core.meta import JsonObject, Key
 from moorage.core.unfilled import unfilled
 from moorage.core.yamlwrite import dump_all
 from moorage.files import MEDIUM_FILE, read_limited
+from moorage.keystone.access.api import Api
 from moorage.keystone.audit import backends, external_keystone, group_roles
-from moorage.keystone.audit.api import Api
 from moorage.keystone.audit.snapshot import Snapshot
 from moorage.keystone.importing.host_files import DomainFile, HostFiles
 from moorage.keystone.importing.ldap import certificates_in

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from moorage.core.meta import JsonObject
 from moorage.delegation.admin.cloud import Cloud
 from moorage.delegation.admin.stacks import list_stacks
-from moorage.keystone.audit.snapshot import has_ended
+from moorage.keystone.access.reader import has_ended
 from moorage.keystone.offboarding.model import Access, Dependent, Inventory, Kind
 
 

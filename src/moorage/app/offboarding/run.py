@@ -11,13 +11,13 @@ from openstack.config.cloud_region import CloudRegion
 
 from moorage.core.errors import RefusedError
 from moorage.delegation.admin.cloud import SERVICE_TYPE, Cloud
-from moorage.keystone.audit.api import Api
-from moorage.keystone.offboarding.accounts import read_account
+from moorage.keystone.access.accounts import Account, Source, read_account
+from moorage.keystone.access.api import Api
+from moorage.keystone.access.reader import Reader, recording
 from moorage.keystone.offboarding.credentials import read_credentials
 from moorage.keystone.offboarding.decide import Action, action_for, deletions, disabling_patch
 from moorage.keystone.offboarding.guards import refusal, service_use
-from moorage.keystone.offboarding.model import Access, Account, Dependent, Inventory, Kind, Source
-from moorage.keystone.offboarding.reader import Reader, recording
+from moorage.keystone.offboarding.model import Access, Dependent, Inventory, Kind
 from moorage.keystone.offboarding.report import OffboardingReport
 from moorage.keystone.offboarding.roles import read_roles
 from moorage.keystone.offboarding.search import Search, unknown_user

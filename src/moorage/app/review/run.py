@@ -9,10 +9,11 @@ from openstack.config.cloud_region import CloudRegion
 from moorage.app.offboarding.delegated import usable_grants
 from moorage.app.offboarding.run import with_system_scope
 from moorage.delegation.admin.cloud import SERVICE_TYPE, Cloud
-from moorage.keystone.audit.api import Api
-from moorage.keystone.offboarding.reader import recording
+from moorage.keystone.access.api import Api
+from moorage.keystone.access.reader import recording
+from moorage.keystone.review.collect import read_facts
 from moorage.keystone.review.credentials import credential_rows, grant_rows
-from moorage.keystone.review.facts import Facts, read_facts
+from moorage.keystone.review.facts import Facts
 from moorage.keystone.review.model import Filters, Review, Row, Source
 from moorage.keystone.review.reading import Reading
 from moorage.keystone.review.roles import Locate, assigned_rows
@@ -22,10 +23,11 @@ def review_access(region: CloudRegion, delegation_endpoint: str | None, locate: 
     region = with_system_scope(region, Api(region), "reader") or region
     reading = Reading(Api(region))
     date = datetime.now(UTC).date().isoformat()
-    facts = read_facts(reading)
-
-    delegated = (*credential_rows(reading, facts), *_grants(reading, facts, region, delegation_endpoint))
+    facts = read_facts(reading, filters)
     rows = [*filter(filters.admit, assigned_rows(facts, locate, date))]
+
+    credentials = credential_rows(reading, facts, rows, filters)
+    delegated = (*credentials, *_grants(reading, facts, region, delegation_endpoint))
     rows += (row._replace(first_seen=date) for row in delegated if filters.admit(row))
 
     rows.sort(key=attrgetter("order"))

@@ -11,6 +11,8 @@ from moorage.keystone.review.model import Changes, Filters, Person, Place, Revie
 from moorage.openstack.audit.findings import Gap
 
 FORMAT: Final = 1
+_PERSON: Final = ("id", "name", "domain", "kind", "state", "canLogIn")
+_SCOPE: Final = ("kind", "id", "name", "domain", "disabled")
 _TEXTS: Final = ("via", "credential", "inheritedFrom", "impliedBy", "expiresAt", "declared", "firstSeen")
 """The keys of the fields of a Row that follow its source."""
 _AGAIN: Final = "Give --old the output of `moorage keystone review -o json`"
@@ -41,11 +43,10 @@ def json_lines(review: Review) -> Iterator[str]:
 
 def _to_wire(row: Row) -> JsonObject:
     person, role, scope, source, *texts = row
-    place = {"kind": scope.kind, "id": scope.id, "name": scope.name, "domain": scope.domain}
     return {
-        "person": person._asdict(),
+        "person": dict(zip(_PERSON, person, strict=True)),
         "role": role._asdict(),
-        "scope": place | {"disabled": scope.is_disabled},
+        "scope": dict(zip(_SCOPE, scope, strict=True)),
         "source": source,
         **dict(zip(_TEXTS, texts, strict=True)),
     }
@@ -76,7 +77,8 @@ def read_review(path: Path) -> Review:
 def _rows(items: Iterable[JsonObject]) -> list[Row]:
     rows = []
     for item in items:
-        scope = Place(*(item["scope"][key] for key in ("kind", "id", "name", "domain", "disabled")))
+        person = Person(*(item["person"][key] for key in _PERSON))
+        scope = Place(*(item["scope"][key] for key in _SCOPE))
         texts = (str(item[key]) for key in _TEXTS)
-        rows.append(Row(Person(**item["person"]), Role(**item["role"]), scope, Source(item["source"]), *texts))
+        rows.append(Row(person, Role(**item["role"]), scope, Source(item["source"]), *texts))
     return rows

@@ -9,7 +9,7 @@ from moorage.core.meta import JsonObject
 from moorage.http.client import Call
 from moorage.http.endpoint import Response
 from moorage.http.errors import ConnectError
-from moorage.keystone.audit.api import Api
+from moorage.keystone.access.api import Api
 from moorage.openstack.cloud_errors import cause_of
 
 

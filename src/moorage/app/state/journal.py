@@ -14,7 +14,7 @@ from moorage.app.plan.report import label
 from moorage.app.plan.store import Store
 from moorage.core.errors import ExternalError
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
-from moorage.keystone.audit.api import Api
+from moorage.keystone.access.api import Api
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.project import KIND as PROJECT
 from moorage.openstack.identity.errors import IdentityError

@@ -16,7 +16,7 @@ from moorage.core.printable import printable
 if TYPE_CHECKING:
     from moorage.app.export.current.deployment import Deployment
     from moorage.core.meta import Key
-    from moorage.keystone.audit.api import Api
+    from moorage.keystone.access.api import Api
     from moorage.keystone.audit.directories import Directories
     from moorage.keystone.audit.snapshot import Snapshot
 
@@ -96,7 +96,7 @@ def command(
     from moorage.app.keystone.import_backends import check_names
     from moorage.app.keystone.import_sources import domain_configs, read_sources
     from moorage.core.meta import Key
-    from moorage.keystone.audit.api import Api
+    from moorage.keystone.access.api import Api
     from moorage.keystone.audit.checks import find_faults, find_verdicts
     from moorage.keystone.audit.checks.advisories import check_version
     from moorage.keystone.audit.collect import collect

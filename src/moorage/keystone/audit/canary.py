@@ -9,9 +9,8 @@ from typing import Final
 
 from moorage.core.errors import MoorageError, TransportError
 from moorage.core.meta import JsonObject
+from moorage.keystone.access.api import Api
 from moorage.openstack.identity.errors import Forbidden, NotFound
-
-from .api import Api
 
 PROVIDERS: Final = "/OS-FEDERATION/identity_providers"
 MAPPINGS: Final = "/OS-FEDERATION/mappings"

@@ -4,26 +4,26 @@ Keystone lists application credentials per user, and shows a trust's roles only 
 up to a limit, so that the audit of any cloud ends.
 """
 
-import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Final
 
 from moorage.core.errors import InputError, TransportError
 from moorage.core.meta import JsonObject
-from moorage.keystone.mapping.direct_roles import direct_role, role_holders, user_queries
+from moorage.keystone.access.api import Api
+from moorage.keystone.access.reader import Reader
+from moorage.keystone.mapping.direct_roles import direct_role, user_queries
 from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.all_assignments import ASSIGNMENTS, may_be_too_long, merged, read_scope_queries
 from moorage.openstack.identity.directory import enabled_is_text, is_mapped_id
 from moorage.openstack.identity.errors import Forbidden, IdentityError, NotFound, ServerFailed, Unreachable
 from moorage.openstack.identity.requests import member, quoted
 
-from .api import Api
 from .canary import MAPPINGS, PROVIDERS, is_canary_mapping, is_canary_provider
 from .checks.providers import restorable_mappings
 from .directories import Directories, try_directories
 from .rules import rule_fault, rules_of, rules_of_provider
-from .snapshot import Collection, Conf, Credential, FederatedUser, GroupRef, Snapshot, has_ended, is_admin_role
+from .snapshot import Collection, Conf, Credential, FederatedUser, GroupRef, Snapshot, is_admin_role
 
 MAX_ADMIN_GROUPS: Final = 200
 MAX_ADMINISTRATORS: Final = 1000
@@ -136,6 +136,7 @@ class _Reader:
         self._unreachable = 0
         self._failed_domains: set[str] = set()
         self.snapshot = Snapshot(api.url)
+        self._access = Reader(api, self.snapshot.gaps)
 
     def read_lists(self) -> None:
         snapshot = self.snapshot
@@ -267,7 +268,7 @@ class _Reader:
 
         with self._reading(what := "role assignments"):
             try:
-                snapshot.assignments = self._list(what, ASSIGNMENTS, "role_assignments")
+                snapshot.assignments = self._access.listed(what, ASSIGNMENTS)
             except IdentityError as error:
                 if not may_be_too_long(error):
                     raise
@@ -291,7 +292,7 @@ class _Reader:
         query = {"include_names": "true"}
         if not is_split:
             try:
-                return self._list(what, ASSIGNMENTS, "role_assignments", query)
+                return self._access.listed(what, ASSIGNMENTS, query)
             except IdentityError as error:
                 is_long = len(self.snapshot.assignments) > _MANY_ASSIGNMENTS
                 if not is_long or not may_be_too_long(error) or self.snapshot.failed_directories:
@@ -300,7 +301,7 @@ class _Reader:
 
     def _assignments_by_scope(self, what: str, query: dict[str, str]) -> list[JsonObject]:
         scopes = self._counted(f"{what} by project", read_scope_queries(self._api.get))
-        return merged(self._list(what, ASSIGNMENTS, "role_assignments", scope | query) for scope in scopes)
+        return merged(self._access.listed(what, ASSIGNMENTS, scope | query) for scope in scopes)
 
     def read_administrators(self) -> None:
         snapshot = self.snapshot
@@ -319,7 +320,7 @@ class _Reader:
             what = f"members of group {groups[id].name or id}"
             if self._may_read(what, id, groups[id].domain_id):
                 with self._reading(what, domain=groups[id].domain_id):
-                    users += self._list(what, f"/groups/{quoted(id)}/users", "users")
+                    users += self._access.members(what, id)
                     if not groups[id].name:
                         group = member(self._api.get(f"/groups/{quoted(id)}"), "group", "name", "domain_id")
                         groups[id] = GroupRef(id, group["name"], group["domain_id"])
@@ -338,8 +339,7 @@ class _Reader:
             if names[id] == id and not self._may_read(what, id):  # a known name shows that the user's directory works
                 continue
             with self._reading(what, domain=""):
-                path = f"/users/{quoted(id)}/application_credentials"
-                self.snapshot.credentials[id] = self._list(what, path, "application_credentials")
+                self.snapshot.credentials[id] = self._access.application_credentials(what, id)
 
     def read_federated_users(self) -> None:
         snapshot = self.snapshot
@@ -349,7 +349,7 @@ class _Reader:
         known = dict(self._roles.items)
         users = snapshot.federated_users
         for provider in self._counted("the users of identity providers", [*snapshot.providers.items]):
-            for id, user in role_holders(self._users_of(provider), snapshot.assignments).items():
+            for id, user in self._role_holders(provider).items():
                 known[id] = user
                 users.setdefault(id, FederatedUser()).providers.add(provider)
 
@@ -357,8 +357,8 @@ class _Reader:
             if holder := users.get(assignment.get("user", {}).get("id")):
                 holder.roles.append(direct_role(assignment, known))
 
-    def _users_of(self, provider: str) -> list[JsonObject]:
-        """List the enabled users of an identity provider.
+    def _role_holders(self, provider: str) -> dict[str, JsonObject]:
+        """Return the enabled users of an identity provider who have direct roles, by ID.
 
         Keystone serves these queries from its database, not from a directory.
         """
@@ -366,11 +366,13 @@ class _Reader:
         domain_id = snapshot.providers.items[provider].get("domain_id") or ""
         rules = [rule.to_wire() for rule in rules_of_provider(snapshot, provider)]
 
-        users = []
+        queries = user_queries(provider, domain_id, rules, snapshot.domains.items)
+        assigned = {item["user"]["id"] for item in snapshot.assignments if "user" in item}
+
+        users = {}
         with self._reading(what := f"users of identity provider {provider}"):
-            for query in user_queries(provider, domain_id, rules, snapshot.domains.items):
-                users += self._list(what, "/users", "users", query)
-        return [user for user in users if user.get("enabled", True)]
+            users = self._access.federated_users(what, queries, snapshot.assignments)
+        return {id: user for id, user in users.items() if id in assigned and user.get("enabled", True)}
 
     def read_federated_credentials(self) -> None:
         snapshot = self.snapshot
@@ -381,9 +383,7 @@ class _Reader:
         unread = sorted(snapshot.federated_users.keys() - snapshot.credentials.keys())
         for id in self._limited(what, unread, MAX_FEDERATED_USERS):
             with self._reading(f"application credentials of user {id}", may_be_absent=True):
-                credentials = self._list(
-                    what, f"/users/{quoted(id)}/application_credentials", "application_credentials"
-                )
+                credentials = self._access.application_credentials(what, id)
                 self._add_credentials(id, "application credential", credentials)
 
         if snapshot.federated_users:
@@ -398,16 +398,15 @@ class _Reader:
         if not self._api.access.system_scoped:
             why = "Keystone may list those of other users only for a system-scoped credential"
             self.snapshot.gaps.append(Gap(if_hidden, what, why))
-        return list(self._collection(what, "/credentials", "credentials", {"type": "ec2"}).items.values())
+        return [*self._collected(what, self._access.ec2_credentials).items.values()]
 
     def _add_credentials(self, user_id: str, kind: str, items: Sequence[JsonObject]) -> None:
-        """Keep only the project, because Keystone lists EC2 credentials with their secrets."""
         if user := self.snapshot.federated_users.get(user_id):
-            usable = (item for item in items if item.get("project_id") and not has_ended(item))
+            usable = (item for item in items if item.get("project_id"))
             user.credentials += [Credential(kind, item["project_id"]) for item in usable]
 
     def read_trusts(self) -> Collection[JsonObject]:
-        trusts = self._collection("trusts", "/OS-TRUST/trusts", "trusts")
+        trusts = self._collected("trusts", self._access.trusts)
         for trust in trusts.items.values():
             self._add_credentials(trust["trustor_user_id"], "trust", [trust])
 
@@ -419,36 +418,29 @@ class _Reader:
         ]
         for id in self._limited("trusts of administrators", sorted(lasting), MAX_TRUSTS):
             with self._reading(f"trust {id}", may_be_absent=True):
-                self.snapshot.trusts.append(member(self._api.get(f"/OS-TRUST/trusts/{quoted(id)}"), "trust", "id"))
+                self.snapshot.trusts.append(self._access.trust(id))
 
         return trusts
 
     def read_trust_leftovers(self, trusts: Collection[JsonObject]) -> None:
-        """Record the live trusts and the EC2 credentials of trusts, for a cloud that should have none.
-
-        Keystone also lists trusts that have ended, although they can be neither used nor deleted.
-        """
-        live = {id: item for id, item in trusts.items.items() if not has_ended(item)}
-        self.snapshot.forbidden_trusts = Collection(live, trusts.is_complete)
+        """Record the trusts and the EC2 credentials of trusts, for a cloud that should have none."""
+        self.snapshot.forbidden_trusts = trusts
 
         for item in self._ec2_credentials("EC2 credentials of trusts", if_hidden="forbidden"):
-            if trust := _trust_of(item):
+            if trust := item["trust_id"]:
                 self.snapshot.trust_credentials.append({"id": item["id"], "user": item["user_id"], "trust": trust})
 
     def _collection(
         self, what: str, path: str, key: str, query: Mapping[str, str] | None = None
     ) -> Collection[JsonObject]:
+        return self._collected(what, lambda _: self._access.listed(what, path, query, key))
+
+    def _collected(self, what: str, read: Callable[[str], list[JsonObject]]) -> Collection[JsonObject]:
         gaps = len(self.snapshot.gaps)
         items = []
         with self._reading(what):
-            items = self._list(what, path, key, query)
+            items = read(what)
         return Collection({item["id"]: item for item in items}, is_complete=len(self.snapshot.gaps) == gaps)
-
-    def _list(self, what: str, path: str, key: str, query: Mapping[str, str] | None = None) -> list[JsonObject]:
-        listing = self._api.read_list(path, key, query)
-        if not listing.is_complete:
-            self.snapshot.gaps.append(Gap("truncated", what, listing.truncation))
-        return listing.items
 
     @contextmanager
     def _reading(self, what: str, *, may_be_absent: bool = False, domain: str | None = None) -> Iterator[None]:
@@ -493,14 +485,3 @@ class _Reader:
             if done % 25 == 0:
                 self._progress(f"reading {what} ({done + 1} of {len(items)})")
             yield item
-
-
-def _trust_of(credential: JsonObject) -> str:
-    """Return the trust ID in an EC2 credential's blob, or "".
-
-    The owner of a credential can store any text as its blob.
-    """
-    try:
-        return str(json.loads(credential["blob"])["trust_id"] or "")
-    except LookupError, RecursionError, TypeError, ValueError:
-        return ""

@@ -6,11 +6,11 @@ from urllib.parse import urlsplit
 
 from moorage.core.meta import JsonObject, Key
 from moorage.core.unfilled import placeholder
+from moorage.keystone.access.api import Api
 from moorage.keystone.importing.host_files import HostFiles
 from moorage.keystone.importing.result import Imported
 from moorage.keystone.types.external import KIND
 
-from .api import Api
 from .snapshot import Snapshot
 
 

@@ -13,10 +13,10 @@ from itertools import product
 from typing import Final, NamedTuple
 
 from moorage.core.errors import RefusedError
+from moorage.keystone.access.api import Api
 from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.errors import Forbidden
 
-from .api import Api
 from .canary import Canary, delete, temporary_provider
 from .collect import Progress
 from .rules import rules_of

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
 from typing import NamedTuple
 
 from moorage.core.meta import JsonObject
@@ -145,14 +144,3 @@ def is_admin_role(role: JsonObject) -> bool:
     oslo.policy compares role names without regard to case. A domain's own roles never reach a token.
     """
     return str(role.get("name", "")).lower() == "admin" and not (role.get("domain_id") or role.get("domain"))
-
-
-def has_ended(credential: JsonObject) -> bool:
-    """Whether a credential or trust has expired or is used up. A time without a zone is in UTC."""
-    if credential.get("remaining_uses") == 0:
-        return True
-    if not credential.get("expires_at"):
-        return False
-
-    expiry = datetime.fromisoformat(credential["expires_at"])
-    return expiry.replace(tzinfo=expiry.tzinfo or UTC) <= datetime.now(UTC)

@@ -4,8 +4,10 @@ import shlex
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from moorage.keystone.access.accounts import Account, Source
+
 from .decide import deletions
-from .model import Account, Inventory, Source
+from .model import Inventory
 
 
 class Remainder(NamedTuple):

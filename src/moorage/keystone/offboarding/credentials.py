@@ -4,13 +4,12 @@ import hashlib
 from collections.abc import Iterator
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.audit.api import Api
-from moorage.keystone.audit.snapshot import has_ended
+from moorage.keystone.access.accounts import Account, Source, read_account
+from moorage.keystone.access.api import Api
+from moorage.keystone.access.reader import TRUSTS, Reader, has_ended, recording
 from moorage.openstack.identity.requests import quoted
 
-from .accounts import read_account
-from .model import Access, Account, Kind, Source
-from .reader import Reader, recording
+from .model import Access, Kind
 
 
 def read_credentials(reader: Reader, account: Account, project_api: Api) -> list[Access]:
@@ -32,10 +31,7 @@ def read_credentials(reader: Reader, account: Account, project_api: Api) -> list
 
 def _application_credentials(reader: Reader, account: Account) -> Iterator[Access]:
     path = f"/users/{quoted(account.id)}/application_credentials"
-    for item in reader.items("application credentials", path):
-        if has_ended(item):
-            continue
-
+    for item in reader.or_gap(reader.application_credentials, "application credentials", account.id):
         roles = sorted(role["name"] for role in item["roles"])
         yield Access(
             Kind.APPLICATION_CREDENTIAL,
@@ -56,7 +52,7 @@ def _list_ec2(reader: Reader, owner: Account) -> list[JsonObject]:
     what = f"EC2 credentials of {owner.label}"
     if owner.source is Source.MISSING:
         reader.expect_system_scope(what)
-        return reader.items(what, "/credentials", {"user_id": owner.id, "type": "ec2"})
+        return reader.or_gap(reader.ec2_credentials, what, owner.id)
 
     items = reader.items(what, f"/users/{quoted(owner.id)}/credentials/OS-EC2", key="credentials")
     return [
@@ -66,7 +62,7 @@ def _list_ec2(reader: Reader, owner: Account) -> list[JsonObject]:
 
 
 def _ec2(reader: Reader, kind: Kind, item: JsonObject) -> Access:
-    details = {"projectId": item["project_id"], "userId": item["user_id"], "trustId": item.get("trust_id")}
+    details = {"projectId": item["project_id"], "userId": item["user_id"], "trustId": item.get("trust_id") or None}
     description = f"{item['id']} on {reader.label('project', item['project_id'])}"
     if item.get("trust_id"):
         description += f", created through trust {item['trust_id']}"
@@ -120,10 +116,7 @@ def _oauth1_tokens(reader: Reader, account: Account, project_api: Api) -> Iterat
 
 def _trusts(reader: Reader, account: Account, kind: Kind) -> Iterator[Access]:
     party = "trustor" if kind is Kind.TRUST else "trustee"
-    for item in reader.items(f"trusts as {party}", "/OS-TRUST/trusts", {f"{party}_user_id": account.id}):
-        if has_ended(item):  # still listed, but neither usable nor deletable
-            continue
-
+    for item in reader.or_gap(reader.trusts, f"trusts as {party}", {f"{party}_user_id": account.id}):
         if kind is Kind.TRUST:
             other = f"to {reader.label('user', item['trustee_user_id'])}"
         else:
@@ -136,5 +129,5 @@ def _trusts(reader: Reader, account: Account, kind: Kind) -> Iterator[Access]:
             "projectId": item.get("project_id"),
             "impersonation": item["impersonation"],
         }
-        path = f"/OS-TRUST/trusts/{quoted(item['id'])}"
+        path = f"{TRUSTS}/{quoted(item['id'])}"
         yield Access(kind, item["id"], f"{item['id']} {other} {place}", details, item.get("expires_at"), path)

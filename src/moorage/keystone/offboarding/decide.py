@@ -4,8 +4,9 @@ from enum import StrEnum
 from typing import Final
 
 from moorage.core.meta import JsonObject
+from moorage.keystone.access.accounts import Account, Source
 
-from .model import Access, Account, Inventory, Kind, Source
+from .model import Access, Inventory, Kind
 
 PASSWORD_RULES: Final = (("password",),)
 _OUTLIVE_DISABLING: Final = (Kind.OAUTH1, Kind.TRUST_EC2_CREDENTIAL)

@@ -5,14 +5,13 @@ from collections.abc import Callable, Iterator
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
-from moorage.keystone.audit.api import Api
+from moorage.keystone.access.accounts import Account, Source, read_account
+from moorage.keystone.access.api import Api
+from moorage.keystone.access.reader import Reader, recording
 from moorage.keystone.audit.snapshot import is_admin_role
 from moorage.openstack.identity.administrators import MAX_CANDIDATES, replacing_scopes, with_implying_roles
 from moorage.openstack.identity.requests import member, quoted
 
-from .accounts import read_account
-from .model import Account, Source
-from .reader import Reader, recording
 from .roles import read_roles, scope_of
 from .service_accounts import is_bootstrap_account, service_evidence
 
@@ -117,7 +116,7 @@ def _candidates(reader: Reader, role_ids: set[str], scopes: tuple[str, ...]) -> 
             if "user" in assignment:
                 yield assignment["user"]["id"]
             else:
-                members = reader.items("administrators", f"/groups/{quoted(assignment['group']['id'])}/users")
+                members = reader.or_gap(reader.members, "administrators", assignment["group"]["id"])
                 yield from (user["id"] for user in members)
 
 

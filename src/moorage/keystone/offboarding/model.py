@@ -1,22 +1,14 @@
-"""A user's account and access. Only chosen fields are copied from responses, because some contain secrets."""
+"""A user's access. Only chosen fields are copied from responses, because some contain secrets."""
 
 from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Final, NamedTuple
 
 from moorage.core.meta import JsonObject
-from moorage.core.printable import printable
+from moorage.keystone.access.accounts import Account
 from moorage.openstack.audit.findings import Gap
 
 DEFAULT_DOMAIN_ID: Final = "default"
-
-
-class Source(StrEnum):
-    LOCAL = "local"
-    FEDERATED = "federated"
-    DIRECTORY = "directory"
-    MISSING = "missing"
-    """Keystone no longer finds the user, typically because the directory's entry was deleted."""
 
 
 class Kind(StrEnum):
@@ -33,44 +25,6 @@ class Kind(StrEnum):
     RECEIVED_TRUST = "received-trust"
     GRANT = "grant"
     RECEIVED_GRANT = "received-grant"
-
-
-@dataclass(frozen=True, slots=True)
-class Account:
-    id: str
-    source: Source
-    name: str = ""
-    domain_id: str = ""
-    enabled: bool = False
-    mfa_rules: tuple[tuple[str, ...], ...] = ()
-    """The multi-factor rules in effect. A login must use every method of one of them."""
-    email: str = ""
-    is_cached: bool = False
-    """Whether a missing user is still in Keystone's cache, which keeps their credentials and tokens working."""
-
-    def is_named(self, name: str) -> bool:
-        return self.name.casefold() == name.casefold()
-
-    @property
-    def is_known(self) -> bool:
-        """Whether more than an ID shows that this user exists, or once did."""
-        return self.source is not Source.MISSING or bool(self.name)
-
-    @property
-    def label(self) -> str:
-        return printable(f"user {self.name} ({self.id})" if self.name else f"user {self.id}")
-
-    @property
-    def requires_password(self) -> bool:
-        return bool(self.mfa_rules) and all("password" in rule for rule in self.mfa_rules)
-
-    @property
-    def can_log_in(self) -> bool:
-        """Whether Keystone still lets the user log in.
-
-        Keystone's federated login ignores `enabled`, but its password login does not.
-        """
-        return self.enabled or (self.source is Source.FEDERATED and not self.requires_password)
 
 
 @dataclass(frozen=True, slots=True)

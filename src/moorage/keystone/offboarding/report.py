@@ -7,11 +7,12 @@ from enum import StrEnum
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
+from moorage.keystone.access.accounts import Account, Source
 from moorage.openstack.audit.findings import Gap
 
 from .advice import Remainder, remainders, undo_commands
 from .decide import Action, action_for, deletions
-from .model import Access, Account, Dependent, Inventory, Kind, Source
+from .model import Access, Dependent, Inventory, Kind
 
 
 class State(StrEnum):

@@ -3,11 +3,12 @@
 import shlex
 
 from moorage.core.meta import JsonObject
+from moorage.keystone.access.accounts import Account, Source
+from moorage.keystone.access.reader import Reader
 from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.requests import quoted
 
-from .model import Access, Account, Kind, Source
-from .reader import Reader
+from .model import Access, Kind
 
 
 def read_roles(reader: Reader, account: Account) -> list[Access]:
@@ -22,7 +23,7 @@ def read_roles(reader: Reader, account: Account) -> list[Access]:
     if account.source is Source.MISSING:
         return roles
 
-    for group in reader.items("groups", f"/users/{quoted(account.id)}/groups"):
+    for group in reader.or_gap(reader.groups_of, "groups", account.id):
         roles += [_role(account, item, group) for item in _assignments(reader, "group", group["id"])]
 
     # Keystone lists a group twice if the user is both a lasting and a mapped member. The lasting one comes first.

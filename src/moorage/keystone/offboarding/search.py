@@ -8,16 +8,16 @@ from typing import Final
 
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.printable import printable
-from moorage.keystone.audit.api import Api
+from moorage.keystone.access.accounts import Account, Source, is_local_id, read_account
+from moorage.keystone.access.api import Api
+from moorage.keystone.access.reader import Reader
 from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.directory import is_mapped_id, public_user_id
 from moorage.openstack.identity.errors import NotFound
 from moorage.openstack.identity.requests import member, quoted
 
-from .accounts import is_local_id, read_account
 from .credentials import read_credentials
-from .model import DEFAULT_DOMAIN_ID, Account, Source
-from .reader import Reader
+from .model import DEFAULT_DOMAIN_ID
 from .roles import read_roles
 
 _POSSIBLE_ID: Final = re.compile(r"\w[^/]{0,63}")

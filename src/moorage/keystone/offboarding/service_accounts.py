@@ -2,9 +2,10 @@
 
 from typing import Final
 
+from moorage.keystone.access.accounts import Account, Source
 from moorage.openstack.identity.administrators import service_convention
 
-from .model import DEFAULT_DOMAIN_ID, Access, Account, Kind, Source
+from .model import DEFAULT_DOMAIN_ID, Access, Kind
 
 _BOOTSTRAP_SCOPES: Final = {("system", "all"), ("project", "admin")}
 

@@ -41,6 +41,6 @@ def _possible_sources(row: Row) -> set[Source]:
     through_groups = {Source.GROUP, Source.MAPPED_GROUP} if row.person.kind == "guest" else {Source.GROUP}
     if row.source in ASSIGNED:
         return {Source.DIRECT, *through_groups}
-    if row.source is Source.APPLICATION_CREDENTIAL:  # they are read only for the people who were found
+    if row.source in (Source.APPLICATION_CREDENTIAL, Source.EC2_CREDENTIAL):  # their owners' roles select them
         return {row.source, *through_groups}
     return {row.source}

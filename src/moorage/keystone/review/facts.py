@@ -1,19 +1,15 @@
-"""Read a cloud's role assignments, and the people whom they reach. No directory is listed."""
+"""What a review has read from a cloud, and the roles and projects that follow from one assignment."""
 
 from collections import defaultdict
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import NamedTuple
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.audit.canary import PROVIDERS
-from moorage.keystone.mapping.direct_roles import role_holders
-from moorage.keystone.offboarding.reader import recording
-from moorage.openstack.audit.findings import Gap
-from moorage.openstack.identity.all_assignments import read_all_assignments
-from moorage.openstack.identity.requests import quoted
+from moorage.keystone.access import accounts
+from moorage.openstack.identity.access import Scope
 
-from .model import Person, Source
-from .reading import Reading
+from .model import Person, Place, Role
 
 
 class Member(NamedTuple):
@@ -35,93 +31,58 @@ class Facts:
     groups: dict[str, JsonObject] = field(default_factory=dict)
     members: dict[str, list[Member]] = field(default_factory=lambda: defaultdict(list))
     people: dict[str, Person] = field(default_factory=dict)
+    _places: dict[tuple[str, str], Place] = field(default_factory=dict)
 
     def domain_name(self, id: str) -> str:
         return str(self.domains.get(id, {}).get("name", id))
 
-    def add_person(self, id: str, user: JsonObject, kind: str = "user") -> None:
-        """Keep the first description. `user` is empty for a missing one."""
-        if not user:
-            self.people.setdefault(id, Person(id, state="missing"))
-            return
+    def add_person(self, account: accounts.Account) -> None:
+        """Keep the first description of each user."""
+        is_domain_enabled = self.domains.get(account.domain_id, {}).get("enabled", True)
+        if account.source is accounts.Source.MISSING:
+            state = "missing"
+        else:
+            state = "" if account.enabled and is_domain_enabled else "disabled"
 
-        domain = self.domains.get(user.get("domain_id", ""), {})
-        is_enabled = user.get("enabled", True) and domain.get("enabled", True)
-        name, domain_name = str(user.get("name") or ""), self.domain_name(user.get("domain_id", ""))
-        self.people.setdefault(id, Person(id, name, domain_name, kind, "" if is_enabled else "disabled"))
+        kind = "guest" if account.source is accounts.Source.FEDERATED else "user"
+        can_log_in = account.can_log_in and is_domain_enabled
+        person = Person(account.id, account.name, self.domain_name(account.domain_id), kind, state, can_log_in)
+        self.people.setdefault(account.id, person)
 
     def person(self, id: str) -> Person:
         return self.people.get(id) or Person(id, state="unknown")
 
+    def place(self, kind: str, id: str) -> Place:
+        if (kind, id) not in self._places:
+            item = self.projects.get(id) or self.domains.get(id, {})  # a domain is also a project
+            domain_id = item.get("domain_id") or ""
+            is_enabled = item.get("enabled", True) and self.domains.get(domain_id, {}).get("enabled", True)
+            self._places[kind, id] = Place(kind, id, item.get("name", ""), self.domain_name(domain_id), not is_enabled)
+        return self._places[kind, id]
 
-def read_facts(reading: Reading) -> Facts:
-    facts = Facts()
-    with reading.of(*Source):
-        reading.expect_system_scope("role assignments and users")
-        _read_structure(reading, facts)
-    with reading.of(Source.MAPPED_GROUP):
-        _read_guests(reading, facts)
-    with reading.of(Source.GROUP):
-        _read_groups(reading, facts)
+    def places_reached(self, scope: Scope) -> list[Place]:
+        """An inherited assignment reaches all projects below its target, but not the target itself."""
+        if not scope.inherited:
+            return [self.place(scope.kind, scope.id)]
 
-    read_people(reading, facts, {item["user"]["id"] for item in facts.assignments if "user" in item})
-    return facts
+        below = [*self._children[scope.id]]
+        for id in below:
+            below += self._children[id]
+        return [self.place("project", id) for id in below]
 
+    @cached_property
+    def _children(self) -> dict[str, list[str]]:
+        children = defaultdict(list)
+        for project in self.projects.values():
+            children[project.get("parent_id") or project["domain_id"]].append(project["id"])
+        return children
 
-def read_people(reading: Reading, facts: Facts, ids: set[str]) -> None:
-    users = reading.each("user", sorted(ids - facts.people.keys()), lambda id: reading.find("user", id))
-    for id, user in users.items():
-        facts.add_person(id, user)
+    def role(self, id: str) -> Role:
+        return Role(id, self.roles.get(id, {}).get("name") or id)
 
-
-def _read_structure(reading: Reading, facts: Facts) -> None:
-    facts.domains, facts.projects, facts.roles = (
-        {item["id"]: item for item in reading.items(name, f"/{name}")} for name in ("domains", "projects", "roles")
-    )
-    for rule in reading.items("implied roles", "/role_inferences"):
-        facts.implied[rule["prior_role"]["id"]] = [role["id"] for role in rule["implies"]]
-
-    with recording(reading.gaps, "role assignments"):
-        facts.assignments = read_all_assignments(reading.api.get)
-
-    # The list of roles leaves out those of a domain.
-    used = {item["role"]["id"] for item in facts.assignments}.union(*facts.implied.values())
-    facts.roles |= reading.each("role", sorted(used - facts.roles.keys()), lambda id: reading.find("role", id))
-
-
-def _read_groups(reading: Reading, facts: Facts) -> None:
-    def read(id: str) -> tuple[JsonObject, list[JsonObject]]:
-        group = reading.find("group", id)
-        return group, reading.whole_list(f"/groups/{quoted(id)}/users") if group else []
-
-    ids = sorted({item["group"]["id"] for item in facts.assignments if "group" in item})
-    for id, (group, users) in reading.each("group", ids, read).items():
-        facts.groups[id] = group
-        for user in users:
-            facts.members[id].append(Member(user["id"]))
-            facts.add_person(user["id"], user)
-
-
-def _read_guests(reading: Reading, facts: Facts) -> None:
-    """Keystone leaves mapped members out of a group's list, and shows them only in each guest's own."""
-    for provider in reading.items("identity providers", PROVIDERS):
-        name = f"identity provider {provider['id']}"
-        listed = reading.items(f"users of {name}", "/users", {"idp_id": provider["id"]})
-
-        holders = role_holders(listed, facts.assignments)
-        aliases = {user["id"] for user in holders.values()}
-        guests = holders | {user["id"]: user for user in listed if user["id"] not in aliases}
-        for id, user in guests.items():
-            facts.add_person(id, user, "guest")
-
-        groups = reading.each(
-            "guest", [*guests], lambda id: reading.whole_list(f"/users/{quoted(id)}/groups"), is_proven=True
-        )
-        mapped = [(id, group) for id, found in groups.items() for group in found if group.get("membership_expires_at")]
-        for id, group in mapped:
-            facts.members[group["id"]].append(Member(id, str(group["membership_expires_at"])))
-            facts.groups[group["id"]] = group
-
-        if guests and not mapped and not provider.get("authorization_ttl"):
-            why = "Keystone stores them only if the provider has an authorization_ttl"
-            reading.gaps.append(Gap("unsupported", f"the mapped groups of the users of {name}", why))
+    def roles_in_token(self, id: str) -> list[Role]:
+        """Return a role and all that it implies. A domain's own roles never reach a token."""
+        found = [id]
+        for prior in found:
+            found += [implied for implied in self.implied.get(prior, ()) if implied not in found]
+        return [self.role(id) for id in found if not self.roles.get(id, {}).get("domain_id")]

@@ -26,7 +26,8 @@ ASSIGNED: Final = (Source.DIRECT, Source.GROUP, Source.MAPPED_GROUP)
 class Person(NamedTuple):
     """A user, or the service or workload that holds a grant.
 
-    `state` is empty, "disabled", "missing", or "unknown" if the user could not be read.
+    `kind` is "guest" for a user of single sign-on. `state` is empty, "disabled", "missing", or "unknown" if the user
+    could not be read.
     """
 
     id: str
@@ -34,14 +35,10 @@ class Person(NamedTuple):
     domain: str = ""
     kind: str = "user"
     state: str = ""
+    can_log_in: bool = True
 
     def __str__(self) -> str:
         return f"{self.name}@{self.domain}" if self.name and self.domain else self.name or self.id
-
-    @property
-    def can_log_in(self) -> bool:
-        """Keystone's federated login ignores that a guest is disabled."""
-        return self.state in ("", "unknown") or (self.kind, self.state) == ("guest", "disabled")
 
 
 class Place(NamedTuple):
@@ -62,6 +59,10 @@ class Place(NamedTuple):
 class Role(NamedTuple):
     id: str
     name: str
+
+
+OWNERS_ROLES: Final = Role("*", "(the owner's roles)")
+"""An EC2 credential names no roles, and acts with all that its owner has on its project."""
 
 
 class Row(NamedTuple):
@@ -114,6 +115,8 @@ class Row(NamedTuple):
     @property
     def note(self) -> str:
         marks = [f"{self.person.state} user"] if self.person.state else []
+        if self.person.state == "disabled" and self.person.can_log_in:
+            marks.append("whom single sign-on still admits")
         if self.scope.is_disabled:
             marks.append(f"disabled {self.scope.kind}")
         return ", ".join(marks)
@@ -128,19 +131,22 @@ class Filters(NamedTuple):
     role: str = ""
 
     def admit(self, row: Row) -> bool:
-        scope, person = row.scope, row.person
-        domain = scope.name if scope.kind == "domain" else scope.domain
-        candidates = (
-            (scope.id, scope.name, f"{scope.name}@{scope.domain}") if scope.kind == "project" else (),
-            (domain,),
-            (person.id, person.name, str(person)),
-            row.role,
-        )
-        return all(
-            wanted.casefold() in map(str.casefold, names)
-            for wanted, names in zip(self, candidates, strict=True)
-            if wanted
-        )
+        return self.admit_person(row.person) and self.admit_role(row.role) and self.admit_scope(row.scope)
+
+    def admit_person(self, person: Person) -> bool:
+        return _matches(self.user, person.id, person.name, str(person))
+
+    def admit_role(self, role: Role) -> bool:
+        return role == OWNERS_ROLES or _matches(self.role, role.id, role.name)
+
+    def admit_scope(self, scope: Place) -> bool:
+        project_names = (scope.id, scope.name, f"{scope.name}@{scope.domain}") if scope.kind == "project" else ()
+        domain_name = scope.name if scope.kind == "domain" else scope.domain
+        return _matches(self.project, *project_names) and _matches(self.domain, domain_name)
+
+
+def _matches(option: str, *names: str) -> bool:
+    return not option or option.casefold() in map(str.casefold, names)
 
 
 @dataclass(frozen=True, slots=True)

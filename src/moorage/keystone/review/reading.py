@@ -1,16 +1,16 @@
 """Send a review's requests, and record which sources of access each failure may hide."""
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from typing import Final
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.audit.api import Api
-from moorage.keystone.offboarding.reader import Reader, recording
+from moorage.keystone.access.api import Api
+from moorage.keystone.access.reader import Reader, recording
 from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.directory import is_mapped_id
-from moorage.openstack.identity.errors import IncompleteList, NotFound, ServerFailed, Unreachable
+from moorage.openstack.identity.errors import NotFound, ServerFailed, Unreachable
 from moorage.openstack.identity.requests import member, quoted
 from moorage.progress import tracked
 
@@ -34,19 +34,13 @@ class Reading(Reader):
             self.unread.update(sources)
 
     def find(self, kind: str, id: str) -> JsonObject:
-        """Return a user, group or role, which is empty if Keystone says that it does not exist."""
+        """Return a group or a role, which is empty if Keystone says that it does not exist."""
         try:
             return member(self.api.get(f"/{kind}s/{quoted(id)}"), kind, "id")
         except NotFound as error:
             if error.is_keystones:
                 return {}
             raise
-
-    def whole_list(self, path: str, query: Mapping[str, str] | None = None) -> list[JsonObject]:
-        listing = self.api.read_list(path, path.rpartition("/")[2], query)
-        if not listing.is_complete:
-            raise IncompleteList(f"GET {path}", listing.truncation)
-        return listing.items
 
     def each[Value](
         self, what: str, ids: Sequence[str], read: Callable[[str], Value], *, is_proven: bool = False

@@ -1,15 +1,14 @@
 """Expand role assignments to people, inheriting projects and implied roles, as Keystone does for a token."""
 
-from collections import defaultdict
 from collections.abc import Callable, Iterator
 from functools import cache
 from typing import NamedTuple
 
 from moorage.core.meta import JsonObject
-from moorage.openstack.identity.access import Scope, scope_in
+from moorage.openstack.identity.access import scope_in
 
 from .facts import Facts
-from .model import Place, Role, Row, Source
+from .model import Place, Row, Source
 
 
 class GroupRole(NamedTuple):
@@ -27,49 +26,14 @@ type Locate = Callable[[GroupRole | None], str]
 """Returns where an assignment is declared. None stands for a user's own."""
 
 
-def place_of(facts: Facts, kind: str, id: str) -> Place:
-    if kind == "system":
-        return Place(kind, id)
-
-    item = facts.projects.get(id) or facts.domains.get(id, {})  # a domain is also a project
-    domain_id = item.get("domain_id") or ""
-    is_enabled = item.get("enabled", True) and facts.domains.get(domain_id, {}).get("enabled", True)
-    return Place(kind, id, item.get("name", ""), facts.domain_name(domain_id), is_disabled=not is_enabled)
-
-
-def role_of(facts: Facts, id: str) -> Role:
-    return Role(id, facts.roles.get(id, {}).get("name") or id)
-
-
-def roles_in_token(facts: Facts, id: str) -> list[Role]:
-    """Return a role and all that it implies. A domain's own roles never reach a token."""
-    found = [id]
-    for prior in found:
-        found += [implied for implied in facts.implied.get(prior, ()) if implied not in found]
-    return [role_of(facts, id) for id in found if not facts.roles.get(id, {}).get("domain_id")]
-
-
 def assigned_rows(facts: Facts, locate: Locate, date: str) -> Iterator[Row]:
-    children = defaultdict(list)
-    for project in facts.projects.values():
-        children[project.get("parent_id") or project["domain_id"]].append(project["id"])
-
-    @cache
-    def places(scope: Scope) -> list[Place]:
-        if not scope.inherited:
-            return [place_of(facts, scope.kind, scope.id)]
-
-        below = [*children[scope.id]]
-        for id in below:
-            below += children[id]
-        return [place_of(facts, "project", id) for id in below]
-
-    roles = cache(lambda id: roles_in_token(facts, id))
+    places = cache(facts.places_reached)
+    roles = cache(facts.roles_in_token)
 
     for item in facts.assignments:
         scope = scope_in(item["scope"])
-        target = place_of(facts, scope.kind, scope.id)
-        assigned = role_of(facts, item["role"]["id"])
+        target = facts.place(scope.kind, scope.id)
+        assigned = facts.role(item["role"]["id"])
         group_role = _group_role(facts, item, target, inherited=scope.inherited)
         declared = locate(group_role)
         inherited_from = str(target) if scope.inherited else ""

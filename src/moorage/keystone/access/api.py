@@ -1,4 +1,4 @@
-"""Send the audit's requests to Keystone, with the credentials of clouds.yaml or the OS_* variables."""
+"""Send a command's requests to Keystone, with the credentials of clouds.yaml or the OS_* variables."""
 
 from collections.abc import Mapping
 from typing import Final

@@ -1,0 +1,1 @@
+"""Read who has access to any Keystone. The audit, the review and offboarding all read it here."""

@@ -1,0 +1,113 @@
+"""Read a user's account, and decide whether they can log in."""
+
+import re
+from dataclasses import dataclass, replace
+from enum import StrEnum
+from typing import Final
+
+from moorage.core.meta import JsonObject
+from moorage.core.printable import printable
+from moorage.keystone import multi_factor
+from moorage.openstack.identity.errors import IdentityError, NotFound
+from moorage.openstack.identity.requests import member, quoted
+
+from .api import Api
+
+_LOCAL_ID: Final = re.compile(r"[0-9a-f]{32}")
+
+
+class Source(StrEnum):
+    LOCAL = "local"
+    FEDERATED = "federated"
+    DIRECTORY = "directory"
+    MISSING = "missing"
+    """Keystone no longer finds the user, typically because the directory's entry was deleted."""
+
+
+@dataclass(frozen=True, slots=True)
+class Account:
+    id: str
+    source: Source
+    name: str = ""
+    domain_id: str = ""
+    enabled: bool = False
+    mfa_rules: tuple[tuple[str, ...], ...] = ()
+    """The multi-factor rules in effect. A login must use every method of one of them."""
+    email: str = ""
+    is_cached: bool = False
+    """Whether a missing user is still in Keystone's cache, which keeps their credentials and tokens working."""
+
+    def is_named(self, name: str) -> bool:
+        return self.name.casefold() == name.casefold()
+
+    @property
+    def is_known(self) -> bool:
+        """Whether more than an ID shows that this user exists, or once did."""
+        return self.source is not Source.MISSING or bool(self.name)
+
+    @property
+    def label(self) -> str:
+        return printable(f"user {self.name} ({self.id})" if self.name else f"user {self.id}")
+
+    @property
+    def requires_password(self) -> bool:
+        return bool(self.mfa_rules) and all("password" in rule for rule in self.mfa_rules)
+
+    @property
+    def can_log_in(self) -> bool:
+        """Whether Keystone still lets the user log in.
+
+        Keystone's federated login ignores `enabled`, but its password login does not.
+        """
+        return self.enabled or (self.source is Source.FEDERATED and not self.requires_password)
+
+
+def is_local_id(id: str) -> bool:
+    return _LOCAL_ID.fullmatch(id) is not None
+
+
+def read_account(api: Api, id: str) -> Account:
+    try:
+        user = member(api.get(f"/users/{quoted(id)}"), "user", "id", "domain_id")
+    except NotFound as error:
+        if not error.is_keystones:
+            raise
+        return Account(id, Source.MISSING)
+
+    account = account_of(user)
+    if account.source is Source.DIRECTORY and _is_only_cached(api, account):
+        return replace(account, source=Source.MISSING, enabled=False, is_cached=True)
+    return account
+
+
+def account_of(user: JsonObject) -> Account:
+    return Account(
+        user["id"],
+        _source(user),
+        name=user.get("name") or "",
+        domain_id=user.get("domain_id") or "",
+        enabled=bool(user.get("enabled", True)),
+        mfa_rules=multi_factor.rules_in_effect(user),
+        email=str(user.get("email") or ""),
+    )
+
+
+def _source(user: JsonObject) -> Source:
+    if user.get("federated"):
+        return Source.FEDERATED
+    return Source.LOCAL if is_local_id(user["id"]) else Source.DIRECTORY
+
+
+def _is_only_cached(api: Api, account: Account) -> bool:
+    """Whether the user is gone from the directory and exists only in Keystone's cache.
+
+    Keystone caches a user for minutes after their entry is deleted, but asks the directory for both requests made here.
+    """
+    try:
+        api.get(f"/users/{quoted(account.id)}/groups")
+    except NotFound:
+        listing = api.read_list("/users", "users", {"domain_id": account.domain_id, "name": account.name})
+        return listing.is_complete and all(user["id"] != account.id for user in listing.items)
+    except IdentityError:  # reading the user's roles reports it
+        return False
+    return False

@@ -1,0 +1,111 @@
+"""Read a cloud's role assignments, and the users whom they reach. No directory is listed."""
+
+from dataclasses import replace
+from functools import cache, partial
+
+from moorage.core.meta import JsonObject
+from moorage.keystone.access import accounts
+from moorage.keystone.access.reader import recording
+from moorage.keystone.audit.canary import PROVIDERS
+from moorage.openstack.audit.findings import Gap
+from moorage.openstack.identity.access import scope_in
+from moorage.openstack.identity.all_assignments import read_all_assignments
+from moorage.openstack.identity.directory import is_mapped_id
+
+from .facts import Facts, Member
+from .model import Filters, Source
+from .reading import Reading
+
+
+def read_facts(reading: Reading, filters: Filters) -> Facts:
+    """Read only the groups and users of the assignments that the filters can admit, because each costs requests."""
+    facts = Facts()
+    with reading.of(*Source):
+        reading.expect_system_scope("role assignments and users")
+        _read_structure(reading, facts)
+    facts.assignments = _admitted(facts, filters)
+
+    with reading.of(Source.MAPPED_GROUP):
+        _read_guests(reading, facts, filters)
+    with reading.of(Source.GROUP):
+        _read_groups(reading, facts)
+
+    read_people(reading, facts, _actors(facts, "user"))
+    return facts
+
+
+def read_people(reading: Reading, facts: Facts, ids: set[str]) -> None:
+    found = reading.each("user", sorted(ids - facts.people.keys()), partial(accounts.read_account, reading.api))
+    for account in found.values():
+        facts.add_person(account)
+
+
+def _actors(facts: Facts, kind: str) -> set[str]:
+    return {item[kind]["id"] for item in facts.assignments if kind in item}
+
+
+def _read_structure(reading: Reading, facts: Facts) -> None:
+    facts.domains, facts.projects, facts.roles = (
+        {item["id"]: item for item in reading.items(name, f"/{name}")} for name in ("domains", "projects", "roles")
+    )
+    for rule in reading.items("implied roles", "/role_inferences"):
+        facts.implied[rule["prior_role"]["id"]] = [role["id"] for role in rule["implies"]]
+
+    with recording(reading.gaps, "role assignments"):
+        facts.assignments = read_all_assignments(reading.api.get)
+
+    # The list of roles leaves out those of a domain.
+    used = {item["role"]["id"] for item in facts.assignments}.union(*facts.implied.values())
+    facts.roles |= reading.each("role", sorted(used - facts.roles.keys()), partial(reading.find, "role"))
+
+
+def _admitted(facts: Facts, filters: Filters) -> list[JsonObject]:
+    has_role = cache(lambda id: any(map(filters.admit_role, facts.roles_in_token(id))))
+    has_scope = cache(lambda scope: any(map(filters.admit_scope, facts.places_reached(scope))))
+    return [item for item in facts.assignments if has_role(item["role"]["id"]) and has_scope(scope_in(item["scope"]))]
+
+
+def _read_groups(reading: Reading, facts: Facts) -> None:
+    def read(id: str) -> tuple[JsonObject, list[JsonObject]]:
+        group = reading.find("group", id)
+        return group, reading.members(f"members of group {group['name']} ({id})", id) if group else []
+
+    for id, (group, users) in reading.each("group", sorted(_actors(facts, "group")), read).items():
+        facts.groups[id] = group
+        for user in users:
+            facts.members[id].append(Member(user["id"]))
+            facts.add_person(accounts.account_of(user))
+
+
+def _read_guests(reading: Reading, facts: Facts, filters: Filters) -> None:
+    """Keystone leaves mapped members out of a group's list, and shows them only in each guest's own."""
+    may_have_mapped_groups = not all(map(is_mapped_id, _actors(facts, "group")))  # a directory's groups have none
+
+    for provider in reading.items("identity providers", PROVIDERS):
+        what = f"users of identity provider {provider['id']}"
+        guests = {}
+        with recording(reading.gaps, what):
+            guests = reading.federated_users(what, [{"idp_id": provider["id"]}], facts.assignments)
+
+        for id, user in guests.items():
+            facts.add_person(replace(accounts.account_of(user), id=id, source=accounts.Source.FEDERATED))
+
+        admitted = [id for id in guests if filters.admit_person(facts.person(id))]
+        if not (admitted and may_have_mapped_groups):
+            continue
+
+        has_memberships = _read_mapped_groups(reading, facts, admitted)
+        if not has_memberships and not provider.get("authorization_ttl"):
+            why = "Keystone stores them only if the provider has an authorization_ttl"
+            reading.gaps.append(Gap("unsupported", f"the mapped groups of the {what}", why))
+
+
+def _read_mapped_groups(reading: Reading, facts: Facts, guests: list[str]) -> bool:
+    """Return whether any of the guests is a mapped member of a group."""
+    groups = reading.each("guest", guests, lambda id: reading.groups_of(f"groups of {id}", id), is_proven=True)
+    mapped = [(id, group) for id, found in groups.items() for group in found if group.get("membership_expires_at")]
+
+    for id, group in mapped:
+        facts.members[group["id"]].append(Member(id, str(group["membership_expires_at"])))
+        facts.groups[group["id"]] = group
+    return bool(mapped)
