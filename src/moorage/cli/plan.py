@@ -91,7 +91,9 @@ def command(
     """
     with long_imports():
         import asyncio
+        from dataclasses import replace
 
+        from moorage.app.plan.affected_users import affected_users
         from moorage.app.plan.deployed import plan_commit
         from moorage.app.plan.resources import load, refuse_other_systems
         from moorage.app.plan.simulation import simulate
@@ -137,6 +139,7 @@ def command(
             report = asyncio.run(Session(state, out, cloud, request, allowed).plan(complete))
         elif old:
             report = asyncio.run(plan_commit(previous, manifests, namespace or "default", cloud, allowed))
+            report = replace(report, affected=affected_users(report.changes, cloud.api))
         elif kubeconfig or context:
             report = with_client(target, work)
         else:

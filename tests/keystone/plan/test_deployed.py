@@ -71,6 +71,11 @@ class Commit:
         assert done.exit_code == 4, done.output
         return json.loads(done.stdout)
 
+    async def affected(self):
+        """Return the number of counted users, and whether there may be others."""
+        users = (await self.plan_with_command())["affectedUsers"]
+        return users["counted"], bool(users["uncounted"])
+
     def _read(self, path, query):
         response = requests.get(self.env.auth_url + path, query, headers={"X-Auth-Token": "reader"})
         if not response.ok:
@@ -119,7 +124,7 @@ async def test_removed_group_cuts_access(commit):
     plan = await commit.plan()
 
     assert [change.title for change in plan.changes] == ["role reader of group ops on domain corp"]
-    assert (marks(plan), plan.affected) == ({CUT}, (1, ()))
+    assert (marks(plan), await commit.affected()) == ({CUT}, (1, False))
 
 
 async def test_removed_project_is_disabled(commit):
@@ -128,7 +133,7 @@ async def test_removed_project_is_disabled(commit):
     plan = await commit.plan()
 
     assert (marks(plan), reasons(plan)) == ({CUT, ("project", "cuts-access", False)}, [])
-    assert plan.affected == (1, ())
+    assert await commit.affected() == (1, False)
 
 
 async def test_plan_has_the_requests_of_the_real_deletion(commit):
@@ -153,7 +158,7 @@ async def test_quotas_are_read_at_the_public_address(commit):
     plan = await commit.plan_with_command()
 
     assert ([change["kind"] for change in plan["changes"]], plan["blocked"]) == (["quota"], [])
-    assert plan["affectedUsers"] == {"counted": 0, "uncounted": []}
+    assert plan["affectedUsers"] == {"counted": 0, "uncounted": [], "gained": [], "lost": []}
 
 
 async def test_adopted_domain_changes_nothing(commit):
@@ -174,7 +179,7 @@ async def test_member_of_two_groups_counts_once(commit):
     plan = await commit.plan()
 
     assert [change.write.kind for change in plan.changes] == ["project", "role_assignment", "role_assignment"]
-    assert (marks(plan), reasons(plan), plan.affected) == ({WIDENED}, [], (1, ()))
+    assert (marks(plan), reasons(plan), await commit.affected()) == ({WIDENED}, [], (1, False))
 
 
 async def test_unknown_group_is_blocked(commit):
@@ -188,14 +193,14 @@ async def test_single_sign_on_members_are_not_counted_as_zero(commit):
 
     plan = await commit.plan()
 
-    assert (marks(plan), str(plan.affected)) == ({CUT}, "unknown")
+    assert (marks(plan), await commit.affected()) == ({CUT}, (0, True))
 
 
 async def test_failed_list_of_members_is_not_counted_as_zero(commit):
     del commit.new["corp"]["spec"]["groups"]
     commit.env.cloud.fail("/users", 500, times=-1)
 
-    assert str((await commit.plan()).affected) == "unknown"
+    assert await commit.affected() == (0, True)
 
 
 async def test_narrower_filter_cuts_access(commit):
@@ -205,7 +210,7 @@ async def test_narrower_filter_cuts_access(commit):
     plan = await commit.plan()
 
     assert (marks(plan), reasons(plan)) == ({("domain_file", "cuts-access", False)}, [])
-    assert str(plan.affected) == "unknown"
+    assert await commit.affected() == (0, True)
 
 
 async def test_edited_mapping_is_marked(commit):
@@ -274,4 +279,10 @@ async def test_command_needs_no_cluster(commit):
 
     plan = await commit.plan_with_command()
 
-    assert plan["affectedUsers"] == {"counted": 1, "uncounted": []}
+    assert [(row["role"], row["scope"]) for row in plan["affectedUsers"]["lost"]] == [("member", "project optics@corp")]
+
+
+async def test_member_who_keeps_the_role_through_another_group_is_not_affected(commit):
+    commit.new["optics"]["spec"]["groups"] = [entry("ops")]
+
+    assert await commit.affected() == (0, False)

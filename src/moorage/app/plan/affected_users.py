@@ -1,25 +1,37 @@
-"""Count the users whose access a plan changes."""
+"""Find the users whose access a plan changes, by reviewing the cloud with and without the plan's writes."""
 
-from collections.abc import Sequence
-from contextlib import suppress
-from typing import NamedTuple
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Final, NamedTuple
 
 from moorage.core.meta import JsonObject
+from moorage.keystone.access.api import Api
+from moorage.keystone.review.collect import read_holders, read_structure
+from moorage.keystone.review.comparison import compare
+from moorage.keystone.review.facts import Facts
+from moorage.keystone.review.model import Filters, Review, Row
+from moorage.keystone.review.reading import Reading
+from moorage.keystone.review.roles import assigned_rows
+from moorage.openstack.identity.access import scope_in
+from moorage.openstack.identity.all_assignments import assignment_key
 from moorage.openstack.identity.directory import is_mapped_id
-from moorage.openstack.identity.errors import IdentityError
-from moorage.openstack.identity.requests import quoted
 
 from .assignments import assignment_at
 from .changes import Change
-from .overlay import Overlay
-from .transport import Reader
+
+_COUNTED_KINDS: Final = ("role_assignment", "project", "domain")
 
 
 class AffectedUsers(NamedTuple):
-    """`counted` is the number of distinct users who are known. `uncounted` describes the others."""
+    """`uncounted` describes the users who may be affected too, but whom Keystone cannot name."""
 
-    counted: int
-    uncounted: tuple[str, ...]
+    gained: Sequence[Row] = ()
+    lost: Sequence[Row] = ()
+    uncounted: Sequence[str] = ()
+
+    @property
+    def counted(self) -> int:
+        return len({row.person.id for row in (*self.gained, *self.lost)})
 
     def __str__(self) -> str:
         if not self.uncounted:
@@ -27,59 +39,75 @@ class AffectedUsers(NamedTuple):
         return f"at least {self.counted}" if self.counted else "unknown"
 
     def to_wire(self) -> JsonObject:
-        return {"counted": self.counted, "uncounted": list(self.uncounted)}
+        gained, lost = (
+            [{"user": str(row.person), "role": row.role.name, "scope": str(row.scope)} for row in rows]
+            for rows in (self.gained, self.lost)
+        )
+        return {"counted": self.counted, "uncounted": list(self.uncounted), "gained": gained, "lost": lost}
 
 
-def affected_users(changes: Sequence[Change], cloud: Overlay, reader: Reader) -> AffectedUsers:
-    users: set[str] = set()
-    groups: set[str] = set()
-    uncounted = []
+def affected_users(changes: Sequence[Change], api: Api) -> AffectedUsers:
+    """Held changes count too, because a reviewer must know what forcing them would do."""
+    if not any(change.effects for change in changes):
+        return AffectedUsers()
 
+    reading = Reading(api)
+    before = read_structure(reading)
+    after = _with_writes(before, changes)
+    _keep_changed_scopes(before, after)
+
+    # Both states share their groups and users, so each is read once.
+    read_holders(reading, replace(before, assignments=[*before.assignments, *after.assignments]), Filters())
+    old, new = (Review(api.url, "", [*assigned_rows(facts, lambda _: "", "")]) for facts in (before, after))
+    difference = compare(new, old).changes
+    assert difference is not None
+
+    unread = (f"the users in {gap.object}: {gap.reason}" for gap in reading.gaps)
+    uncounted = dict.fromkeys((*_uncountable(changes, before), *unread))
+    return AffectedUsers(difference.gained, difference.lost, tuple(uncounted))
+
+
+def _with_writes(facts: Facts, changes: Sequence[Change]) -> Facts:
+    objects = {"project": dict(facts.projects), "domain": dict(facts.domains)}
+    assignments = {assignment_key(item): item for item in facts.assignments}
+
+    for write in (change.write for change in changes if not change.temporary):
+        if item := assignment_at(write.path):
+            assignments.pop(assignment_key(item), None)
+            if write.method != "DELETE":
+                assignments[assignment_key(item)] = item
+        elif write.kind in objects:
+            planned = write.after or (write.before or {}) | {"enabled": False}  # nobody can use a deleted one
+            objects[write.kind][planned["id"]] = planned
+
+    return replace(facts, projects=objects["project"], domains=objects["domain"], assignments=[*assignments.values()])
+
+
+def _keep_changed_scopes(before: Facts, after: Facts) -> None:
+    """Drop the assignments that reach no scope whose access changes, so that their groups need not be read."""
+
+    def reach(facts: Facts) -> set[tuple[object, ...]]:
+        return {
+            (place.kind, place.id, place.is_disabled, assignment_key(item))
+            for item in facts.assignments
+            for place in facts.places_reached(scope_in(item["scope"]))
+        }
+
+    changed = {(kind, id) for kind, id, *_ in reach(before) ^ reach(after)}
+    for facts in (before, after):
+        facts.assignments = [
+            item
+            for item in facts.assignments
+            if any((place.kind, place.id) in changed for place in facts.places_reached(scope_in(item["scope"])))
+        ]
+
+
+def _uncountable(changes: Sequence[Change], facts: Facts) -> Iterator[str]:
     for change in changes:
-        holders = _holders(change, cloud, reader) if change.effects else []
-        if holders is None:
-            uncounted.append(f"the users affected by {change.title}")
+        item = assignment_at(change.write.path)
+        is_directory_group = item and is_mapped_id(item["group"]["id"]) and facts.groups.get(item["group"]["id"])
 
-        users.update(item["user"]["id"] for item in holders or () if "user" in item)
-        groups.update(item["group"]["id"] for item in holders or () if "group" in item)
-
-    has_failed = False
-    for group in sorted(groups):
-        members = f"the members of group {cloud.names.get(group, group)}"
-        if group in cloud.new_ids or not is_mapped_id(group):
-            uncounted.append(f"{members}, which is new or gets its members at login")
-            continue
-
-        # After one failure, no further list is read, because each may be a refused bind that locks the account.
-        page = None if has_failed else _read(reader, f"/groups/{quoted(group)}/users", {})
-        has_failed = page is None
-        if page is None or page.get("truncated"):
-            uncounted.append(f"{members}, which Keystone did not list in full")
-        users.update(item["id"] for item in (page or {}).get("users", ()))
-
-    return AffectedUsers(len(users), tuple(dict.fromkeys(uncounted)))
-
-
-def _holders(change: Change, cloud: Overlay, reader: Reader) -> list[JsonObject] | None:
-    """Return entries that each name an affected user or group, or None if they are unknown."""
-    write = change.write
-    if assignment := assignment_at(write.path):
-        return [assignment]
-    if write.kind == "user" and write.before:
-        return [{"user": write.before}]
-    if write.kind != "project" or not write.before or write.before["id"] in cloud.new_ids:
-        return None
-
-    # Inherited roles are not on the project itself, so only the effective list has their users.
-    query = {"scope.project.id": write.before["id"]}
-    direct = _read(reader, "/role_assignments", query)
-    effective = _read(reader, "/role_assignments", query | {"effective": "true"}) if direct else None
-    if direct is None or effective is None or direct.get("truncated") or effective.get("truncated"):
-        return None
-    return [*direct["role_assignments"], *effective["role_assignments"]]
-
-
-def _read(reader: Reader, path: str, query: dict[str, str]) -> JsonObject | None:
-    with suppress(IdentityError):
-        return reader.read(path, query)
-    return None
+        if item and not is_directory_group:
+            yield f"those who get {change.title} at a later login, or whose group Keystone does not know yet"
+        elif change.effects and change.write.kind not in _COUNTED_KINDS:
+            yield f"the users affected by {change.title}"

@@ -4,7 +4,6 @@ The controllers first reconcile the old manifests, which rebuilds the status tha
 the new manifests from that status, and the plan shows the writes of this second run.
 """
 
-import asyncio
 import uuid
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
@@ -25,7 +24,6 @@ from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.client import IdentityError
 from moorage.runtime.manifests.files import Manifest
 
-from .affected_users import affected_users
 from .overlay import Overlay
 from .pods import DeployedSimulation, MountedFiles, resources_of
 from .report import PlanReport, label
@@ -71,9 +69,7 @@ async def plan_commit(
     gaps += _baseline_gaps(baseline, stored)
     gaps += _uncompared(old, new, planned)
     gaps += [Gap(id, f"Keystone {key}", reason) for id, reason in _REASONS.items()]
-
-    affected = await asyncio.to_thread(affected_users, report.changes, cloud, reader)
-    return replace(report, gaps=gaps, affected=affected)
+    return replace(report, gaps=gaps)
 
 
 def _admitted(manifests: Sequence[Manifest], namespace: str, previous: Objects) -> Objects:

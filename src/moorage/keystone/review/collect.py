@@ -19,19 +19,23 @@ from .reading import Reading
 
 def read_facts(reading: Reading, filters: Filters) -> Facts:
     """Read only the groups and users of the assignments that the filters can admit, because each costs requests."""
-    facts = Facts()
     with reading.of(*Source):
         reading.expect_system_scope("role assignments and users")
-        _read_structure(reading, facts)
-    facts.assignments = _admitted(facts, filters)
+        facts = read_structure(reading)
 
+    facts.assignments = _admitted(facts, filters)
+    read_holders(reading, facts, filters)
+    return facts
+
+
+def read_holders(reading: Reading, facts: Facts, filters: Filters) -> None:
+    """Add the groups and users of the assignments."""
     with reading.of(Source.MAPPED_GROUP):
         _read_guests(reading, facts, filters)
     with reading.of(Source.GROUP):
         _read_groups(reading, facts)
 
     read_people(reading, facts, _actors(facts, "user"))
-    return facts
 
 
 def read_people(reading: Reading, facts: Facts, ids: set[str]) -> None:
@@ -44,7 +48,9 @@ def _actors(facts: Facts, kind: str) -> set[str]:
     return {item[kind]["id"] for item in facts.assignments if kind in item}
 
 
-def _read_structure(reading: Reading, facts: Facts) -> None:
+def read_structure(reading: Reading) -> Facts:
+    """Read the domains, projects, roles and assignments, none of which needs a directory."""
+    facts = Facts()
     facts.domains, facts.projects, facts.roles = (
         {item["id"]: item for item in reading.items(name, f"/{name}")} for name in ("domains", "projects", "roles")
     )
@@ -57,6 +63,7 @@ def _read_structure(reading: Reading, facts: Facts) -> None:
     # The list of roles leaves out those of a domain.
     used = {item["role"]["id"] for item in facts.assignments}.union(*facts.implied.values())
     facts.roles |= reading.each("role", sorted(used - facts.roles.keys()), partial(reading.find, "role"))
+    return facts
 
 
 def _admitted(facts: Facts, filters: Filters) -> list[JsonObject]:

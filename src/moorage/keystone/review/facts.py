@@ -31,7 +31,7 @@ class Facts:
     groups: dict[str, JsonObject] = field(default_factory=dict)
     members: dict[str, list[Member]] = field(default_factory=lambda: defaultdict(list))
     people: dict[str, Person] = field(default_factory=dict)
-    _places: dict[tuple[str, str], Place] = field(default_factory=dict)
+    _places: dict[tuple[str, str], Place] = field(default_factory=dict, init=False)
 
     def domain_name(self, id: str) -> str:
         return str(self.domains.get(id, {}).get("name", id))

@@ -34,10 +34,10 @@ def scope_queries(domains: Iterable[JsonObject], projects: Iterable[JsonObject])
 
 def merged(lists: Iterable[Iterable[JsonObject]]) -> list[JsonObject]:
     """Join lists of assignments without duplicates."""
-    return [*{_identity_of(item): item for item in chain.from_iterable(lists)}.values()]
+    return [*{assignment_key(item): item for item in chain.from_iterable(lists)}.values()]
 
 
-def _identity_of(item: JsonObject) -> tuple[object, ...]:
+def assignment_key(item: JsonObject) -> tuple[object, ...]:
     actor = "user" if "user" in item else "group"
     scope = item["scope"]
     targets = (scope.get(kind, {}).get("id") for kind in ("project", "domain"))
