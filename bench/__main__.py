@@ -33,6 +33,7 @@ BENCHMARKS = {
     "lint": "CPU of moorage lint for 10,000 documents in one namespace, against 1,000",
     "cinder_audit": "requests, CPU and memory of moorage cinder audit with 100,000 volumes, against 10,000",
     "width": "CPU and memory of the commands for Keystone on a large real cloud, against a tenth of it",
+    "review": "time and memory of moorage keystone review on a large real cloud, against the openstack command",
     "offboard": "requests of moorage keystone offboard with 10,000 users, against 1,000",
     "keystone_plan": "CPU of moorage plan for 200 backends against 20; its requests with 10,000 users",
     "state": "CPU of moorage apply --state for 500 groups against 50, and without a change against a plan",

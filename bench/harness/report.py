@@ -37,6 +37,11 @@ SECTIONS = {
         "The baseline is OpenTofu with its OpenStack provider, on the same Keystone, OpenLDAP and Cinder. Each project has two groups.",
         {"projects": ["against OpenTofu"]},
     ),
+    "Access review": (
+        "The baseline is `openstack role assignment list --effective --names`, on the same Keystone and OpenLDAP. It leaves out mapped\n"
+        "groups and credentials. A baseline that Keystone refuses, or that is stopped at twice the review's time, has no ratio.",
+        {"review": ["keystone review"]},
+    ),
     "Cinder": (
         "Half of the backends are NFS and half RBD. The baseline is Moorage with a tenth as many.",
         {"cinder": ["operator CPU"]},

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import os
 import textwrap
 from dataclasses import dataclass
 from pathlib import Path
@@ -18,8 +19,8 @@ from moorage.demo.cloud import SPACE, Cloud, read_example
 from moorage.demo.console import Console
 from moorage.demo.example_files import example
 from moorage.demo.machine import build_images, machine
-from moorage.demo.openstack import Session, log_in
-from moorage.demo.runner import exports
+from moorage.demo.openstack import ADMIN_PASSWORD, Session, log_in
+from moorage.demo.runner import MOORAGE, exports
 from moorage.demo.servers.ceph import Ceph, ceph
 from moorage.demo.servers.ports import free_port
 from moorage.demo.servers.slapd import Slapd
@@ -72,6 +73,7 @@ async def run(console: Console, folder: Path, keep: bool) -> None:
         await demo.use_storage()
         await demo.offboard()
         await demo.restore()
+        await demo.review(folder)
 
         if keep:
             await console.keep_running([*exports(KUBECONFIG=kubeconfig, CEPH_CONF=cluster.conf), *_COMMANDS])
@@ -142,6 +144,26 @@ class _Demo:
 
         volume = await _volume(await self._log_in(), self.volume)
         self.console.expect(volume["status"] == "available", "fry logs in again, and the volume is still available")
+
+    async def review(self, folder: Path) -> None:
+        self.console.step("Review who can use the project, and why")
+        (folder / "project-delivery.yaml").write_text(TEAM_FILE)
+        inherited = {name: value for name, value in os.environ.items() if not name.startswith("OS_")}
+        login = {
+            "OS_AUTH_URL": await self.cloud.address(),
+            "OS_USERNAME": "admin",
+            "OS_PASSWORD": ADMIN_PASSWORD,
+            "OS_SYSTEM_SCOPE": "all",
+        }
+
+        command = ["keystone", "review", "-f", "project-delivery.yaml", "--project", TEAM.name, "--role", "member"]
+        process = await asyncio.create_subprocess_exec(
+            *MOORAGE, *command, cwd=folder, env=inherited | login, stdout=asyncio.subprocess.PIPE
+        )
+        output, _ = await process.communicate()
+
+        self.console.print(textwrap.indent(f"$ moorage {' '.join(command)}\n{output.decode().rstrip()}", "     "))
+        self.console.expect(process.returncode == 0, "the review is complete")
 
     async def _apply_file(self) -> None:
         await self.cloud.apply(yaml.safe_load(TEAM_FILE))

@@ -54,6 +54,23 @@ def grant_by_hand(large, project, group_id, role):
     large.cloud.admin("PUT", f"/projects/{id_of(project)}/groups/{group_id}/roles/{role_id}")
 
 
+def test_review_lists_every_role_within_its_memory(site, large):
+    """The provider has no authorization_ttl, so the departments' members are not seen."""
+    truth = large.truth
+    run = site.moorage("keystone review -o json", status=3)
+    report = json.loads(run.stdout)
+
+    expected = {
+        (user, role, project)
+        for kind, _, actor, role, project in truth.assignments
+        for user in ([actor] if kind == "user" else truth.teams.get(actor, ()))
+    }
+    rows = (row for row in report["rows"] if not row["impliedBy"] and row["person"]["name"] != "admin")
+    assert {(row["person"]["name"], row["role"]["name"], row["scope"]["name"]) for row in rows} == expected
+    assert [gap["id"] for gap in report["notSeen"]] == ["unsupported"]
+    assert run.rss < 300
+
+
 def test_audit_finds_every_administrator_and_writes_every_role(site, large):
     truth = large.truth
     report = json.loads(site.moorage("keystone audit --out out --keystone cloud -o json", status=1).stdout)

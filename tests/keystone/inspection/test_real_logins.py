@@ -9,7 +9,9 @@ import requests
 import yaml
 from tests.cli.runner import run_moorage
 from tests.delegation.releases.hosts import RELEASES
+from tests.keystone.audit.running import SYSTEM, login
 from tests.keystone.external.harness import BACKENDS, PROBE_AT, harness
+from tests.keystone.review import harness as review
 from tests.real import keystone
 from tests.real.corporate import BIND_USER, GROUP, INNER_GROUP, PASSWORD
 from tests.real.delegation.cloud import Cloud
@@ -183,3 +185,12 @@ def test_search_returns_only_the_sample(directory):
         found = reader.search(directory.base_dn, "(objectClass=person)", ["cn"], limit=2)
 
     assert (len(found.entries), found.is_complete) == (2, False)
+
+
+async def test_review_lists_the_members_who_can_log_in(directory, cloud, attached, tmp_path):
+    """The directory itself refuses the passwords of the locked and expired accounts, which Keystone cannot see."""
+    result = await asyncio.to_thread(review.report, tmp_path, login(cloud, "admin", SYSTEM), "--project", "demo")
+    listed = {row["person"]["name"] for row in result["rows"] if row["person"]["canLogIn"]}
+
+    names = ("plain", "disabled", "branch", "comma", "prüfer", "nested", "ungrouped")
+    assert {name for name in names if name in listed} == {name for name in names if log_in(cloud, attached, name).ok}

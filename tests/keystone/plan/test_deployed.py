@@ -115,7 +115,7 @@ async def test_unchanged_manifests_change_nothing(commit):
     plan = await commit.plan()
 
     assert (plan.changes, plan.obstacles) == ([], []), plan.to_text()
-    assert gaps(plan) == {"pods", "secrets", "status"}, plan.to_text()
+    assert gaps(plan) == {"directory", "pods", "secrets", "status"}, plan.to_text()
 
 
 async def test_removed_group_cuts_access(commit):

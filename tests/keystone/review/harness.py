@@ -16,8 +16,12 @@ def review_of(*rows, **fields):
     return Review("https://cloud.test/v3", "today", [*rows], **fields)
 
 
+def run_as(folder, variables, *args):
+    return run_moorage(args, folder, env=environment(folder, variables))
+
+
 def run(folder, variables, *args):
-    return run_moorage(("keystone", "review", *args), folder, env=environment(folder, variables))
+    return run_as(folder, variables, "keystone", "review", *args)
 
 
 def report(folder, variables, *args, status=0):

@@ -48,6 +48,20 @@ def test_truncated_list_of_members_is_a_gap(fake, tmp_path):
     assert GROUPS[0] in done.stdout.partition("NOT SEEN")[2]
 
 
+@pytest.mark.parametrize(("bobs_group", "status"), [(GROUPS[0], 3), (GROUPS[1], 0)], ids=["hidden", "really empty"])
+def test_group_whose_members_keystone_cannot_list_is_a_gap(fake, tmp_path, bobs_group, status):
+    del fake.objects[f"/groups/{GROUPS[0]}/users/bob"]
+    fake.objects["/users/bob"] = BOB
+    fake.objects[f"/users/bob/groups/{bobs_group}"] = {"id": bobs_group}
+
+    assert report(tmp_path, fake.environment, status=status)["complete"] == (status == 0)
+
+
+def test_narrowed_review_reads_no_other_group(fake, tmp_path):
+    assert report(tmp_path, fake.environment, "--project", "other")["rows"] == []
+    assert not [request for request in fake.requests if "/groups" in request or "application_cred" in request]
+
+
 def test_guests_whose_groups_keystone_does_not_store_are_a_gap(fake, tmp_path):
     fake.add_provider("acme")
     fake.assignments.append(fake.assignments[0] | {"group": {"id": "staff"}})

@@ -7,6 +7,8 @@ from itertools import product
 
 import pytest
 import yaml
+from tests.keystone.audit import running as audit
+from tests.keystone.offboarding import running as offboarding
 from tests.keystone.project.harness import entry, manifest
 from tests.keystone.review.harness import named, report
 from tests.real.cloud_in_use import GROUP, cloud_in_use
@@ -144,3 +146,23 @@ def test_sources_declarations_and_changes(site):
 
 def test_administrators_usual_login_sees_everything(site):
     assert report(site.folder, {"OS_CLIENT_CONFIG_FILE": str(site.cloud.clouds_yaml), "OS_CLOUD": CLOUD})["complete"]
+
+
+def test_audit_and_offboarding_agree_with_the_review(site):
+    cloud = site.cloud
+    for actor in (f"groups/{site.groups['mapped']}", f"users/{site.users['alice']}", f"groups/{site.groups['local']}"):
+        cloud.admin("PUT", f"/projects/{site.projects[2]}/{actor}/roles/{site.roles['admin']}")
+    variables = {"OS_CLIENT_CONFIG_FILE": str(cloud.clouds_yaml), "OS_CLOUD": CLOUD}
+    rows = [row for row in site.review()["rows"] if row["source"] in ASSIGNED and not row["impliedBy"]]
+
+    for name in ("ann", "u0", "alice"):
+        access = offboarding.report(site.folder, variables, site.users[name], "--dry-run")["access"]
+        roles = [item for item in access if item["kind"] in ("role", "group-role")]
+        own = [row for row in rows if row["person"]["id"] == site.users[name]]
+        assert sorted((item["roleId"], item["scopeId"]) for item in roles) == sorted(
+            (row["role"]["id"], row["scope"]["id"]) for row in own
+        )
+
+    findings = audit.findings(audit.report(site.folder, variables, "--directories", "none"))
+    guests = {row["person"]["id"] for row in rows if (row["person"]["kind"], row["role"]["name"]) == ("guest", "admin")}
+    assert {user for id, user in findings if id == "federated-admin-without-rule"} == {f"user {id}" for id in guests}

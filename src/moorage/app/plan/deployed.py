@@ -33,8 +33,7 @@ from .transport import Reader
 
 _NAMES_SHOWN: Final = 5
 _REASONS: Final = {
-    "pods": "its pods, their files and their network. The plan assumes that new settings pass their test and roll out",
-    "secrets": "the credentials in its Secrets. The plan assumes that they work, and logs in to no directory",
+    "pods": "its pods, their files and their network. The plan tests new settings only from this machine",
     "status": "the pauses, holds and forced rollouts in its cluster. The plan assumes that --old is in effect",
 }
 
@@ -65,7 +64,7 @@ async def plan_commit(
     async with DeployedSimulation(resources, cloud, files, allowed, is_edit=True) as simulation:
         report = await simulation.report(reader.url)
 
-    gaps = [gap for gap in report.gaps if gap.id not in ("files", "secrets", "directory")]
+    gaps = [gap for gap in report.gaps if gap.id != "files"]
     gaps += _baseline_gaps(baseline, stored)
     gaps += _uncompared(old, new, planned)
     gaps += [Gap(id, f"Keystone {key}", reason) for id, reason in _REASONS.items()]

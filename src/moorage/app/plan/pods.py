@@ -26,7 +26,7 @@ from .file_changes import FileComparison
 from .overlay import Overlay
 from .resources import Objects, Resources, created
 from .simulation import Simulation
-from .stand_ins import credential_secret, with_stand_ins
+from .stand_ins import with_stand_ins
 
 if TYPE_CHECKING:
     from moorage.runtime.workload_http import WorkloadHttp
@@ -43,11 +43,8 @@ def resources_of(keystone: JsonObject, attached: Objects, given: Objects, files:
     backends = [obj for obj in attached.values() if obj["kind"] == BACKEND.kind]
     projects = [obj for obj in attached.values() if obj["kind"] == PROJECT.kind]
 
-    # Only the pods can test a credential, so even one that the manifests have gets a stand-in.
-    credentials = {credential_secret(BACKEND.parse(obj)) for obj in backends}
-    public = [obj for (kind, name), obj in given.items() if kind == SECRETS.kind and name.name not in credentials]
     secrets = [
-        *map(created, public),
+        *(created(obj) for obj in given.values() if obj["kind"] == SECRETS.kind),
         _secret(key, _ADMIN_SECRET, {"password": STAND_IN.encode()}),
         _mounted(key, files),
     ]
@@ -95,7 +92,7 @@ def _deployment(keystone: Key) -> JsonObject:
 
 
 def _with_directory_cas(resources: Resources) -> Resources:
-    """Add a stand-in for each directory's missing CA bundle. The plan connects to no directory."""
+    """Add a stand-in for each directory's missing CA bundle."""
     secrets = {key_of(obj): obj for obj in resources.secrets}
 
     for obj in resources.backends:

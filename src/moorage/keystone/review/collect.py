@@ -1,7 +1,9 @@
 """Read a cloud's role assignments, and the users whom they reach. No directory is listed."""
 
+from contextlib import suppress
 from dataclasses import replace
 from functools import cache, partial
+from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.access import accounts
@@ -11,10 +13,13 @@ from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.access import scope_in
 from moorage.openstack.identity.all_assignments import read_all_assignments
 from moorage.openstack.identity.directory import is_mapped_id
+from moorage.openstack.identity.errors import NotFound
 
 from .facts import Facts, Member
 from .model import Filters, Source
 from .reading import Reading
+
+_SAMPLED_USERS: Final = 50
 
 
 def read_facts(reading: Reading, filters: Filters) -> Facts:
@@ -34,6 +39,7 @@ def read_holders(reading: Reading, facts: Facts, filters: Filters) -> None:
         _read_guests(reading, facts, filters)
     with reading.of(Source.GROUP):
         _read_groups(reading, facts)
+        _check_empty_groups(reading, facts)
 
     read_people(reading, facts, _actors(facts, "user"))
 
@@ -82,6 +88,31 @@ def _read_groups(reading: Reading, facts: Facts) -> None:
         for user in users:
             facts.members[id].append(Member(user["id"]))
             facts.add_person(accounts.account_of(user))
+
+
+def _check_empty_groups(reading: Reading, facts: Facts) -> None:
+    """Record a gap for each directory group that lists no members, although a user who has logged in is one.
+
+    Active Directory returns more than 1,500 members only in ranges, which Keystone does not read. Logins still work.
+    """
+    empty = {id: group for id, group in facts.groups.items() if group and is_mapped_id(id) and not facts.members[id]}
+    if not empty:
+        return
+
+    def groups_of(user: str) -> list[JsonObject]:
+        with suppress(NotFound):  # the user has left the directory
+            return reading.groups_of(f"groups of user {user}", user)
+        return []
+
+    records = reading.items("records of past logins", "/users")
+    sample = []
+    for domain in sorted({group["domain_id"] for group in empty.values()}):
+        sample += [user["id"] for user in records if user["domain_id"] == domain][:_SAMPLED_USERS]
+
+    in_use = {group["id"] for groups in reading.each("user", sample, groups_of).values() for group in groups}
+    for id in sorted(empty.keys() & in_use):
+        why = "Keystone lists none, as for a large group of Active Directory; set group_ad_nesting for its domain"
+        reading.gaps.append(Gap("truncated", f"members of group {empty[id]['name']} ({id})", why))
 
 
 def _read_guests(reading: Reading, facts: Facts, filters: Filters) -> None:

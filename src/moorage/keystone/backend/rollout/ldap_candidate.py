@@ -1,7 +1,6 @@
 """Work out whether an LDAP backend's declared settings are new to Keystone, and what they replace."""
 
 from dataclasses import dataclass, replace
-from datetime import datetime
 
 from moorage.core.digest import content_hash, json_digest
 from moorage.core.edits import is_forced
@@ -84,10 +83,10 @@ def candidate_of(
 
     settings = json_digest([ldap.to_wire(), backend.spec.extra_options, secret_versions(ctx, backend)])[:16]
     candidate = Candidate(backend, target, revision, replaces, settings=settings, is_removal=inputs.is_removal)
-    return _with_edit(candidate, replaces, desired or project(backend, inputs), ctx.now())
+    return _with_edit(ctx, candidate, replaces, desired or project(backend, inputs))
 
 
-def _with_edit(candidate: Candidate, mounted: MountedConfig, desired: Projection, now: datetime) -> Candidate:
+def _with_edit(ctx: ReconcileContext, candidate: Candidate, mounted: MountedConfig, desired: Projection) -> Candidate:
     """Add the comparison with the mounted options, and the trial for a deployed Keystone.
 
     A renewal of the domain needs neither. It changes only a comment, which `mounted` already has.
@@ -98,8 +97,8 @@ def _with_edit(candidate: Candidate, mounted: MountedConfig, desired: Projection
 
     name = conf_key(backend.spec.domain.name)
     in_effect, declared = (read_ini(files[name].decode())["ldap"] for files in (mounted.files, desired.files))
-    edit = options_edit(backend, in_effect, declared, now)
-    if backend.spec.keystone_ref.is_external:
+    edit = options_edit(backend, in_effect, declared, ctx.now())
+    if backend.spec.keystone_ref.is_external or ctx.is_command:  # no Job can run, so the probes judge alone
         return replace(candidate, edit=edit)
     return replace(candidate, edit=edit, trial=trial_of(backend, candidate.target, edit, mounted.files, desired.files))
 
