@@ -72,3 +72,14 @@ async def test_requests_of_a_resync_do_not_grow_with_the_projects(teams):
         return len(teams.env.cloud.requests)
 
     assert await requests_with(20) == await requests_with(40)
+
+
+async def test_refused_bind_is_tried_once_however_many_groups_there_are(teams):
+    names = [f"group-{number}" for number in range(50)]
+    teams.env.cloud.directory_groups |= {name: name for name in names}
+    teams.env.cloud.fail("GET /v3/groups", 500, times=-1)
+    teams.env.cloud.requests.clear()
+
+    await teams.apply(groups=[entry(name) for name in names])
+
+    assert sum(request[1].startswith("/v3/groups") for request in teams.env.cloud.requests) == 1
