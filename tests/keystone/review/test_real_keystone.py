@@ -81,7 +81,7 @@ def site(request, tmp_path_factory):
         yield Site(in_use, folder)
 
 
-@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.acceptance) for seed in range(1, 4))])
+@pytest.mark.parametrize("seed", [3, *(pytest.param(seed, marks=pytest.mark.acceptance) for seed in range(4, 12))])
 def test_roles_equal_those_of_each_login(site, seed):
     paths = random.Random(seed).sample([*site.possible_assignments()], 12)
     for path in paths:

@@ -12,7 +12,7 @@ from moorage.keystone.review.facts import Facts
 from moorage.keystone.review.model import Filters, Review, Row
 from moorage.keystone.review.reading import Reading
 from moorage.keystone.review.roles import assigned_rows
-from moorage.openstack.identity.access import scope_in
+from moorage.openstack.identity.access import SYSTEM, scope_in
 from moorage.openstack.identity.all_assignments import assignment_key
 from moorage.openstack.identity.directory import is_mapped_id
 
@@ -94,6 +94,10 @@ def _keep_changed_scopes(before: Facts, after: Facts) -> None:
         }
 
     changed = {(kind, id) for kind, id, *_ in reach(before) ^ reach(after)}
+    if ("system", SYSTEM.id) in changed:  # a guest's system role reaches every scope
+        return
+
+    changed.add(("system", SYSTEM.id))
     for facts in (before, after):
         facts.assignments = [
             item

@@ -1,4 +1,4 @@
-"""Stand in for the cluster of a deployed Keystone, whose pods are ready and mount each backend's files at once."""
+"""Stand in for the cluster of a deployed Keystone, whose pods are ready and mount approved files at once."""
 
 from base64 import b64encode
 from collections.abc import Mapping
@@ -126,9 +126,10 @@ class DeployedSimulation(Simulation):
         if state is None:
             return None
 
+        is_approved = bool(state.proposal and state.proposal.revision) and not state.conflicting
         if state.terminating:
             files: Mapping[str, bytes] = {}
-        elif isinstance(state.desired, Projected) and not state.conflicting:
+        elif isinstance(state.desired, Projected) and is_approved:
             files = state.desired.files
         else:
             return state

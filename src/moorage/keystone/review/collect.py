@@ -10,7 +10,7 @@ from moorage.keystone.access import accounts
 from moorage.keystone.access.reader import recording
 from moorage.keystone.audit.canary import PROVIDERS
 from moorage.openstack.audit.findings import Gap
-from moorage.openstack.identity.access import scope_in
+from moorage.openstack.identity.access import SYSTEM, scope_in
 from moorage.openstack.identity.all_assignments import read_all_assignments
 from moorage.openstack.identity.directory import is_mapped_id
 from moorage.openstack.identity.errors import NotFound
@@ -73,8 +73,9 @@ def read_structure(reading: Reading) -> Facts:
 
 
 def _admitted(facts: Facts, filters: Filters) -> list[JsonObject]:
+    """Keep every assignment on the system, because a guest's reaches all other scopes too."""
     has_role = cache(lambda id: any(map(filters.admit_role, facts.roles_in_token(id))))
-    has_scope = cache(lambda scope: any(map(filters.admit_scope, facts.places_reached(scope))))
+    has_scope = cache(lambda scope: scope == SYSTEM or any(map(filters.admit_scope, facts.places_reached(scope))))
     return [item for item in facts.assignments if has_role(item["role"]["id"]) and has_scope(scope_in(item["scope"]))]
 
 

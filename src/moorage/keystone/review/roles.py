@@ -5,7 +5,7 @@ from functools import cache
 from typing import NamedTuple
 
 from moorage.core.meta import JsonObject
-from moorage.openstack.identity.access import scope_in
+from moorage.openstack.identity.access import SYSTEM, scope_in
 
 from .facts import Facts
 from .model import Place, Row, Source
@@ -41,12 +41,19 @@ def assigned_rows(facts: Facts, locate: Locate, date: str) -> Iterator[Row]:
         for user, source, expires_at in _holders(facts, item):
             person = facts.person(user)
             via = f"{group_role.group}@{group_role.group_domain}" if group_role else ""
+            row = Row(person, assigned, target, source, via, "", inherited_from, "", expires_at, declared, date)
+
             for role in roles(assigned.id):
                 implied_by = "" if role == assigned else assigned.name
-                for place in places(scope):
-                    yield Row(
-                        person, role, place, source, via, "", inherited_from, implied_by, expires_at, declared, date
-                    )
+                yield from (row._replace(role=role, scope=place, implied_by=implied_by) for place in places(scope))
+            if scope == SYSTEM and person.kind == "guest" and source is not Source.GROUP:
+                yield from _on_every_scope(facts, row)
+
+
+def _on_every_scope(facts: Facts, row: Row) -> Iterator[Row]:
+    """Keystone adds a guest's system role to their token for any project or domain, but not its implied roles."""
+    for kind, ids in (("project", facts.projects), ("domain", facts.domains)):
+        yield from (row._replace(scope=facts.place(kind, id), inherited_from="system") for id in ids)
 
 
 def _group_role(facts: Facts, item: JsonObject, target: Place, *, inherited: bool) -> GroupRole | None:
