@@ -3,8 +3,8 @@
 from dataclasses import replace
 from types import SimpleNamespace
 
-from moorage.keystone.access.accounts import read_account
 from moorage.keystone.access.api import Listing
+from moorage.keystone.access.reader import read_account
 from moorage.keystone.offboarding.guards import refusal
 from moorage.openstack.identity.errors import Forbidden
 

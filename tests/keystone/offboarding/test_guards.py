@@ -3,8 +3,8 @@
 import pytest
 from tests.keystone.offboarding.small_cloud import DOMAIN, LAB, SERVICES, SYSTEM, Api, id_of, user, why_refused
 
-from moorage.keystone.access.accounts import Source, read_account
-from moorage.keystone.access.reader import Reader
+from moorage.keystone.access.accounts import Source
+from moorage.keystone.access.reader import Reader, read_account
 from moorage.keystone.offboarding.roles import read_roles
 from moorage.keystone.offboarding.service_accounts import has_bootstrap_roles
 

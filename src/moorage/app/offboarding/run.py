@@ -11,9 +11,9 @@ from openstack.config.cloud_region import CloudRegion
 
 from moorage.core.errors import RefusedError
 from moorage.delegation.admin.cloud import SERVICE_TYPE, Cloud
-from moorage.keystone.access.accounts import Account, Source, read_account
+from moorage.keystone.access.accounts import Account, Source
 from moorage.keystone.access.api import Api
-from moorage.keystone.access.reader import Reader, recording
+from moorage.keystone.access.reader import Reader, read_account, recording
 from moorage.keystone.offboarding.credentials import read_credentials
 from moorage.keystone.offboarding.decide import Action, action_for, deletions, disabling_patch
 from moorage.keystone.offboarding.guards import refusal, service_use

@@ -3,6 +3,7 @@
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Final
 
@@ -13,9 +14,10 @@ from moorage.core.meta import JsonObject
 from moorage.keystone.mapping.direct_roles import role_holders
 from moorage.openstack.audit.findings import Gap
 from moorage.openstack.cloud_errors import translate
-from moorage.openstack.identity.errors import Forbidden, IdentityError
+from moorage.openstack.identity.errors import Forbidden, IdentityError, NotFound
 from moorage.openstack.identity.requests import member, quoted
 
+from .accounts import Account, Source, account_of
 from .api import Api
 
 TRUSTS: Final = "/OS-TRUST/trusts"
@@ -129,6 +131,35 @@ class Reader:
         """
         if not self.is_system_reader:
             self.gaps.append(Gap("filtered", what, "only a login with a role on the system sees them all"))
+
+
+def read_account(api: Api, id: str) -> Account:
+    try:
+        user = member(api.get(f"/users/{quoted(id)}"), "user", "id", "domain_id")
+    except NotFound as error:
+        if not error.is_keystones:
+            raise
+        return Account(id, Source.MISSING)
+
+    account = account_of(user)
+    if account.source is Source.DIRECTORY and _is_only_cached(api, account):
+        return replace(account, source=Source.MISSING, enabled=False, is_cached=True)
+    return account
+
+
+def _is_only_cached(api: Api, account: Account) -> bool:
+    """Whether the user is gone from the directory and exists only in Keystone's cache.
+
+    Keystone caches a user for minutes after their entry is deleted, but asks the directory for both requests made here.
+    """
+    try:
+        api.get(f"/users/{quoted(account.id)}/groups")
+    except NotFound:
+        listing = api.read_list("/users", "users", {"domain_id": account.domain_id, "name": account.name})
+        return listing.is_complete and all(user["id"] != account.id for user in listing.items)
+    except IdentityError:  # reading the user's roles reports it
+        return False
+    return False
 
 
 def has_ended(credential: JsonObject) -> bool:

@@ -4,9 +4,9 @@ import hashlib
 from collections.abc import Iterator
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.access.accounts import Account, Source, read_account
+from moorage.keystone.access.accounts import Account, Source
 from moorage.keystone.access.api import Api
-from moorage.keystone.access.reader import TRUSTS, Reader, has_ended, recording
+from moorage.keystone.access.reader import TRUSTS, Reader, has_ended, read_account, recording
 from moorage.openstack.identity.requests import quoted
 
 from .model import Access, Kind

@@ -5,9 +5,9 @@ from collections.abc import Callable, Iterator
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
-from moorage.keystone.access.accounts import Account, Source, read_account
+from moorage.keystone.access.accounts import Account, Source
 from moorage.keystone.access.api import Api
-from moorage.keystone.access.reader import Reader, recording
+from moorage.keystone.access.reader import Reader, read_account, recording
 from moorage.keystone.audit.snapshot import is_admin_role
 from moorage.openstack.identity.administrators import MAX_CANDIDATES, replacing_scopes, with_implying_roles
 from moorage.openstack.identity.requests import member, quoted

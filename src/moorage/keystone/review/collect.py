@@ -7,7 +7,7 @@ from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.access import accounts
-from moorage.keystone.access.reader import recording
+from moorage.keystone.access.reader import read_account, recording
 from moorage.keystone.audit.canary import PROVIDERS
 from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.access import SYSTEM, scope_in
@@ -45,7 +45,7 @@ def read_holders(reading: Reading, facts: Facts, filters: Filters) -> None:
 
 
 def read_people(reading: Reading, facts: Facts, ids: set[str]) -> None:
-    found = reading.each("user", sorted(ids - facts.people.keys()), partial(accounts.read_account, reading.api))
+    found = reading.each("user", sorted(ids - facts.people.keys()), partial(read_account, reading.api))
     for account in found.values():
         facts.add_person(account)
 
