@@ -34,7 +34,7 @@ def _measure(plan: Plan, scale: float) -> Iterator[Row]:
     folder = plan.folder / f"{scale:g}"
     with large_keystone(folder, scale) as large:
         site = Site(large, folder, cached_environment(plan.folder))
-        site.moorage("keystone review --role none --user none")  # writes bytecode
+        site.moorage("keystone review --project admin")  # writes bytecode
 
         _start_cold(large.cloud)
         started = time.perf_counter()

@@ -210,6 +210,7 @@ async def test_narrower_filter_cuts_access(commit):
     plan = await commit.plan()
 
     assert (marks(plan), reasons(plan)) == ({("domain_file", "cuts-access", False)}, [])
+    assert "untested" in gaps(plan), "the manifests lack the bind Secret"
     assert await commit.affected() == (0, True)
 
 

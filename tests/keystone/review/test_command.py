@@ -58,6 +58,8 @@ def test_group_whose_members_keystone_cannot_list_is_a_gap(fake, tmp_path, bobs_
 
 
 def test_narrowed_review_reads_no_other_group(fake, tmp_path):
+    fake.objects["/projects/other"] = {"id": "other", "name": "other", "domain_id": "default"}
+
     assert report(tmp_path, fake.environment, "--project", "other")["rows"] == []
     assert not [request for request in fake.requests if "/groups" in request or "application_cred" in request]
 
@@ -76,3 +78,30 @@ def test_narrowed_report_is_compared_only_with_the_same_options(fake, tmp_path):
 
     assert narrowed["rows"] == []
     assert run(tmp_path, fake.environment, "--old", "old.json").returncode == 2
+
+
+@pytest.mark.parametrize("option", ["--project", "--domain", "--role", "--user"])
+def test_misspelt_name_is_refused(fake, tmp_path, option):
+    fake.intercept = {"GET /users/typo": error(404)}.get
+
+    done = run(tmp_path, fake.environment, option, "typo")
+
+    assert (done.returncode, done.stdout) == (2, "")
+    assert option in done.stderr
+
+
+def test_name_in_two_domains_needs_its_domain(fake, tmp_path):
+    fake.objects["/projects/twin"] = {"id": "twin", "name": "web", "domain_id": fake.add_domain("lab")}
+
+    assert run(tmp_path, fake.environment, "--project", "web").returncode == 2
+    for narrowing in (["--project", "web@Default"], ["--project", "web", "--domain", "default"]):
+        assert named(report(tmp_path, fake.environment, *narrowing)["rows"]) == {("bob", "member", "web", "group")}
+
+
+def test_narrowed_review_follows_a_rename(fake, tmp_path):
+    (tmp_path / "old.json").write_text(json.dumps(report(tmp_path, fake.environment, "--project", "web")))
+    fake.objects["/projects/web"]["name"] = "shop"
+
+    result = report(tmp_path, fake.environment, "--project", "shop", "--old", "old.json")
+
+    assert (result["gained"], result["lost"], len(result["rows"])) == ([], [], len(GROUPS))

@@ -8,10 +8,12 @@ from tests.keystone.state.harness import directory
 from moorage.app.offline.lint import lint_files
 from moorage.app.review.locations import Locations
 from moorage.keystone.review.model import Place
-from moorage.keystone.review.roles import GroupRole
+from moorage.keystone.review.roles import NamedAssignment
 from moorage.runtime.manifests.files import load
 
 OPTICS = Place("project", "id", "optics", "corp")
+SYSTEM = Place("system", "all")
+KEYSTONE = project() | {"kind": "Keystone", "spec": {"bootstrap": {}}}
 
 
 def write(path, *documents):
@@ -49,17 +51,25 @@ def test_rename_or_a_move_to_a_teams_file_is_no_change(tmp_path):
 @pytest.mark.parametrize(
     ("role", "line"),
     [
-        (GroupRole("Staff", "corp", "member", "", OPTICS, inherited=False), "- member"),
-        (GroupRole("staff", "corp", "reader", "", Place("domain", "id", "corp"), inherited=False), "- domain: true"),
-        (GroupRole("staff", "corp", "member", "", OPTICS, inherited=True), None),
-        (GroupRole("staff", "acme", "member", "", OPTICS, inherited=False), None),
-        (GroupRole("staff", "corp", "member", "", OPTICS._replace(domain="other"), inherited=False), None),
-        (None, None),
+        (NamedAssignment("group", "Staff", "corp", "member", "", OPTICS, inherited=False), "- member"),
+        (
+            NamedAssignment("group", "staff", "corp", "reader", "", Place("domain", "id", "corp"), inherited=False),
+            "- domain: true",
+        ),
+        (NamedAssignment("group", "staff", "corp", "member", "", OPTICS, inherited=True), None),
+        (NamedAssignment("group", "staff", "acme", "member", "", OPTICS, inherited=False), None),
+        (
+            NamedAssignment("group", "staff", "corp", "member", "", OPTICS._replace(domain="other"), inherited=False),
+            None,
+        ),
+        (NamedAssignment("user", "staff", "corp", "member", "", OPTICS, inherited=False), None),
+        (NamedAssignment("user", "admin", "Default", "admin", "", SYSTEM, inherited=False), "bootstrap: {}"),
+        (NamedAssignment("user", "admin", "Default", "admin", "", OPTICS, inherited=False), None),
     ],
 )
 def test_assignment_is_found_at_its_line(tmp_path, role, line):
     file = tmp_path / "cloud.yaml"
-    place = Locations(load(write(file, directory("reader"), project())).manifests)(role)
+    place = Locations(load(write(file, directory("reader"), project(), KEYSTONE)).manifests)(role)
 
     if line is None:
         assert place == "undeclared"

@@ -166,3 +166,8 @@ def test_audit_and_offboarding_agree_with_the_review(site):
     findings = audit.findings(audit.report(site.folder, variables, "--directories", "none"))
     guests = {row["person"]["id"] for row in rows if (row["person"]["kind"], row["role"]["name"]) == ("guest", "admin")}
     assert {user for id, user in findings if id == "federated-admin-without-rule"} == {f"user {id}" for id in guests}
+
+
+def test_each_kind_of_user_is_found_by_name(site):
+    for name, user in (("u0", "u0"), ("alice@acme", "alice"), (site.users["auditor"], "auditor")):
+        assert {row["person"]["id"] for row in site.review("--user", name)["rows"]} == {site.users[user]}

@@ -1,16 +1,19 @@
 """Find the file and line that declare each assignment of a review."""
 
 from collections.abc import Sequence
+from typing import Final
 
+from moorage.core.meta import text_at
 from moorage.keystone.review.model import UNDECLARED
-from moorage.keystone.review.roles import GroupRole
+from moorage.keystone.review.roles import NamedAssignment
 from moorage.runtime.manifests.files import Manifest
 from moorage.runtime.manifests.lines import line_of
 
 from .declared import DeclaredRole, declared_roles
 
 type _Names = tuple[str, ...]
-"""A group and its domain, a role and its domain, a scope's kind, name and domain, and whether the role is inherited."""
+"""The fields of a NamedAssignment, with the kind, name and domain of its scope."""
+_BOOTSTRAP_SCOPES: Final = (("project", "admin", "Default"), ("system", "", ""))
 
 
 class Locations:
@@ -19,19 +22,26 @@ class Locations:
         self._places: dict[_Names, str] = {}
 
         for role in declared_roles(manifests):
-            file = role.manifest.file
-            line = line_of(file, role.manifest.document, role.path)
-            self._places.setdefault(_declared_names(role), f"{file}:{line}" if line else file)
+            self._add(_declared_names(role), role.manifest, role.path)
 
-    def __call__(self, role: GroupRole | None) -> str:
+        for keystone in (item for item in manifests if item.kind == "Keystone"):
+            user = text_at(keystone.object, "spec", "bootstrap", "adminUser") or "admin"
+            for scope in _BOOTSTRAP_SCOPES:
+                self._add(_folded("user", user, "Default", "admin", "", *scope, "False"), keystone, "spec.bootstrap")
+
+    def _add(self, names: _Names, manifest: Manifest, path: str) -> None:
+        line = line_of(manifest.file, manifest.document, path)
+        self._places.setdefault(names, f"{manifest.file}:{line}" if line else manifest.file)
+
+    def __call__(self, item: NamedAssignment) -> str:
         if not self._has_manifests:
             return ""
-        if role is None:
-            return UNDECLARED
 
-        scope = role.scope
-        rest = (role.role, role.role_domain, scope.kind, scope.name, scope.domain, str(role.inherited))
-        with_backend, without_backend = (_folded(role.group, domain, *rest) for domain in (role.group_domain, ""))
+        scope = item.scope
+        rest = (item.role, item.role_domain, scope.kind, scope.name, scope.domain, str(item.inherited))
+        with_backend, without_backend = (
+            _folded(item.kind, item.holder, domain, *rest) for domain in (item.holder_domain, "")
+        )
         return self._places.get(with_backend) or self._places.get(without_backend, UNDECLARED)
 
 
@@ -43,7 +53,7 @@ def _declared_names(role: DeclaredRole) -> _Names:
         scope = ("project", item.project.name, item.project.domain)
     else:
         scope = ("domain", item.domain or role.group_domain, "")
-    return _folded(item.group, role.group_domain, item.role, item.role_domain, *scope, str(item.inherited))
+    return _folded("group", item.group, role.group_domain, item.role, item.role_domain, *scope, str(item.inherited))
 
 
 def _folded(*names: str) -> _Names:

@@ -12,7 +12,7 @@ from moorage.openstack.audit.findings import Gap
 
 FORMAT: Final = 1
 _PERSON: Final = ("id", "name", "domain", "kind", "state", "canLogIn")
-_SCOPE: Final = ("kind", "id", "name", "domain", "disabled")
+_SCOPE: Final = ("kind", "id", "name", "domain", "disabled", "domainID")
 _TEXTS: Final = ("via", "credential", "inheritedFrom", "impliedBy", "expiresAt", "declared", "firstSeen")
 """The keys of the fields of a Row that follow its source."""
 _AGAIN: Final = "Give --old the output of `moorage keystone review -o json`"

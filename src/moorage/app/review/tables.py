@@ -51,7 +51,8 @@ def summary(review: Review) -> str:
 def write_csv(review: Review, stream: TextIO) -> None:
     """A byte order mark makes a spreadsheet read UTF-8, and an apostrophe keeps a name from running as a formula."""
     header, rows = table(review)
-    rows += [("NOT SEEN", gap.object, gap.reason) for gap in review.gaps]
+    padding = ("",) * (len(header) - 3)
+    rows += [("NOT SEEN", gap.object, gap.reason, *padding) for gap in review.gaps]
 
     stream.write("\ufeff")
     writer = csv.writer(stream)

@@ -11,7 +11,6 @@ from moorage.app.connection.cluster import Target
 from moorage.cli.manifest_input import filename_option, read_manifests
 from moorage.cli.options import delegation_endpoint_option, os_cloud_option
 from moorage.cli.output import print_table
-from moorage.core.errors import InputError
 from moorage.core.printable import printable
 
 if TYPE_CHECKING:
@@ -48,23 +47,17 @@ def command(
     from moorage.app.review.locations import Locations
     from moorage.app.review.run import review_access
     from moorage.app.review.stored import read_review
-    from moorage.keystone.review.comparison import compare
     from moorage.keystone.review.model import Filters
     from moorage.openstack.audit.findings import failure_of
     from moorage.openstack.clouds import open_cloud
 
-    filters = Filters(**names)
     earlier = read_review(old) if old else None
-    if earlier and earlier.filters != filters:
-        why = "was narrowed by other options, so rows would seem to be gained or lost"
-        raise InputError(str(old), why, "Use the same --project, --domain, --user and --role for both reviews")
-
     manifests = read_manifests(filenames, Target(None, None, "default")).manifests if filenames else []
     locations = Locations(manifests)
 
     with open_cloud(os_cloud, _TIMEOUT) as region:
-        review = review_access(region, endpoint, locations, filters)
-    _print(compare(review, earlier) if earlier else review, output)
+        review = review_access(region, endpoint, locations, Filters(**names), earlier)
+    _print(review, output)
 
     gaps = [gap._replace(id="forbidden") if gap.id == "filtered" else gap for gap in review.gaps]
     if incomplete := failure_of(gaps, "Log in with the password of a system reader, in system scope"):

@@ -22,17 +22,6 @@ from .reading import Reading
 _SAMPLED_USERS: Final = 50
 
 
-def read_facts(reading: Reading, filters: Filters) -> Facts:
-    """Read only the groups and users of the assignments that the filters can admit, because each costs requests."""
-    with reading.of(*Source):
-        reading.expect_system_scope("role assignments and users")
-        facts = read_structure(reading)
-
-    facts.assignments = _admitted(facts, filters)
-    read_holders(reading, facts, filters)
-    return facts
-
-
 def read_holders(reading: Reading, facts: Facts, filters: Filters) -> None:
     """Add the groups and users of the assignments."""
     with reading.of(Source.MAPPED_GROUP):
@@ -72,11 +61,15 @@ def read_structure(reading: Reading) -> Facts:
     return facts
 
 
-def _admitted(facts: Facts, filters: Filters) -> list[JsonObject]:
-    """Keep every assignment on the system, because a guest's reaches all other scopes too."""
+def admitted_assignments(facts: Facts, filters: Filters) -> list[JsonObject]:
+    """Select the assignments whose groups and users must be read, because each costs requests.
+
+    Every assignment on the system stays, because a guest's reaches all other scopes too.
+    """
     has_role = cache(lambda id: any(map(filters.admit_role, facts.roles_in_token(id))))
     has_scope = cache(lambda scope: scope == SYSTEM or any(map(filters.admit_scope, facts.places_reached(scope))))
-    return [item for item in facts.assignments if has_role(item["role"]["id"]) and has_scope(scope_in(item["scope"]))]
+    of_user = (item for item in facts.assignments if "group" in item or filters.user in ("", item["user"]["id"]))
+    return [item for item in of_user if has_role(item["role"]["id"]) and has_scope(scope_in(item["scope"]))]
 
 
 def _read_groups(reading: Reading, facts: Facts) -> None:

@@ -42,7 +42,7 @@ def _application_credentials(reading: Reading, facts: Facts, owners: Iterable[Pe
         return reading.application_credentials(f"application credentials of user {id}", id)
 
     ids = sorted(person.id for person in owners if person.state != "missing")
-    for id, items in reading.each("application credentials of user", ids, read, is_proven=True).items():
+    for id, items in reading.each("credential owner", ids, read, is_proven=True).items():
         for item in items:
             yield from _rows(facts, facts.person(id), Source.APPLICATION_CREDENTIAL, item["name"], item)
 

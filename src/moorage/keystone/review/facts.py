@@ -57,7 +57,8 @@ class Facts:
             item = self.projects.get(id) or self.domains.get(id, {})  # a domain is also a project
             domain_id = item.get("domain_id") or ""
             is_enabled = item.get("enabled", True) and self.domains.get(domain_id, {}).get("enabled", True)
-            self._places[kind, id] = Place(kind, id, item.get("name", ""), self.domain_name(domain_id), not is_enabled)
+            name, domain = item.get("name", ""), self.domain_name(domain_id)
+            self._places[kind, id] = Place(kind, id, name, domain, not is_enabled, domain_id)
         return self._places[kind, id]
 
     def places_reached(self, scope: Scope) -> list[Place]:

@@ -49,6 +49,7 @@ class Place(NamedTuple):
     name: str = ""
     domain: str = ""
     is_disabled: bool = False
+    domain_id: str = ""
 
     def __str__(self) -> str:
         if self.kind == "system":
@@ -123,7 +124,7 @@ class Row(NamedTuple):
 
 
 class Filters(NamedTuple):
-    """Each is a name or an ID. `domain` matches the domain of the scope."""
+    """The IDs that narrow a review. `domain` admits that domain and its projects."""
 
     project: str = ""
     domain: str = ""
@@ -134,19 +135,15 @@ class Filters(NamedTuple):
         return self.admit_person(row.person) and self.admit_role(row.role) and self.admit_scope(row.scope)
 
     def admit_person(self, person: Person) -> bool:
-        return _matches(self.user, person.id, person.name, str(person))
+        return self.user in ("", person.id)
 
     def admit_role(self, role: Role) -> bool:
-        return role == OWNERS_ROLES or _matches(self.role, role.id, role.name)
+        return role == OWNERS_ROLES or self.role in ("", role.id)
 
     def admit_scope(self, scope: Place) -> bool:
-        project_names = (scope.id, scope.name, f"{scope.name}@{scope.domain}") if scope.kind == "project" else ()
-        domain_name = scope.name if scope.kind == "domain" else scope.domain
-        return _matches(self.project, *project_names) and _matches(self.domain, domain_name)
-
-
-def _matches(option: str, *names: str) -> bool:
-    return not option or option.casefold() in map(str.casefold, names)
+        project = scope.id if scope.kind == "project" else None
+        domain = scope.id if scope.kind == "domain" else scope.domain_id
+        return self.project in ("", project) and self.domain in ("", domain)
 
 
 @dataclass(frozen=True, slots=True)

@@ -72,6 +72,6 @@ class Reading(Reader):
             list(pool.map(attempt, (id for id in ids if id not in serial)))
 
         if skipped:
-            why = "a directory fails, and more requests could lock its bind account or block Keystone"
-            self.gaps.append(Gap("failed", f"{what}: {len(skipped)} more", why))
+            why = "they were not sent, because a directory fails. Run `moorage keystone audit` to find which one"
+            self.gaps.append(Gap("failed", f"{len(skipped)} further requests for a {what}", why))
         return found

@@ -11,19 +11,20 @@ from .facts import Facts
 from .model import Place, Row, Source
 
 
-class GroupRole(NamedTuple):
-    """A group's assignment by names, as a manifest would declare it."""
+class NamedAssignment(NamedTuple):
+    """An assignment by names, as a manifest would declare it. `kind` is that of the holder: group or user."""
 
-    group: str
-    group_domain: str
+    kind: str
+    holder: str
+    holder_domain: str
     role: str
     role_domain: str
     scope: Place
     inherited: bool
 
 
-type Locate = Callable[[GroupRole | None], str]
-"""Returns where an assignment is declared. None stands for a user's own."""
+type Locate = Callable[[NamedAssignment], str]
+"""Returns where an assignment is declared."""
 
 
 def assigned_rows(facts: Facts, locate: Locate, date: str) -> Iterator[Row]:
@@ -34,13 +35,13 @@ def assigned_rows(facts: Facts, locate: Locate, date: str) -> Iterator[Row]:
         scope = scope_in(item["scope"])
         target = facts.place(scope.kind, scope.id)
         assigned = facts.role(item["role"]["id"])
-        group_role = _group_role(facts, item, target, inherited=scope.inherited)
-        declared = locate(group_role)
+        named = _named(facts, item, target, inherited=scope.inherited)
+        declared = locate(named)
+        via = f"{named.holder}@{named.holder_domain}" if named.kind == "group" else ""
         inherited_from = str(target) if scope.inherited else ""
 
         for user, source, expires_at in _holders(facts, item):
             person = facts.person(user)
-            via = f"{group_role.group}@{group_role.group_domain}" if group_role else ""
             row = Row(person, assigned, target, source, via, "", inherited_from, "", expires_at, declared, date)
 
             for role in roles(assigned.id):
@@ -56,14 +57,17 @@ def _on_every_scope(facts: Facts, row: Row) -> Iterator[Row]:
         yield from (row._replace(scope=facts.place(kind, id), inherited_from="system") for id in ids)
 
 
-def _group_role(facts: Facts, item: JsonObject, target: Place, *, inherited: bool) -> GroupRole | None:
-    if "group" not in item:
-        return None
+def _named(facts: Facts, item: JsonObject, target: Place, *, inherited: bool) -> NamedAssignment:
+    if "user" in item:
+        person = facts.person(item["user"]["id"])
+        holder = ("user", person.name, person.domain)
+    else:
+        group = facts.groups.get(item["group"]["id"], {})
+        holder = ("group", group.get("name", ""), facts.domain_name(group.get("domain_id") or ""))
 
-    group = facts.groups.get(item["group"]["id"], {})
     role = facts.roles.get(item["role"]["id"], {})
-    group_domain, role_domain = (facts.domain_name(obj.get("domain_id") or "") for obj in (group, role))
-    return GroupRole(group.get("name", ""), group_domain, role.get("name", ""), role_domain, target, inherited)
+    role_domain = facts.domain_name(role.get("domain_id") or "")
+    return NamedAssignment(*holder, role.get("name", ""), role_domain, target, inherited)
 
 
 def _holders(facts: Facts, item: JsonObject) -> Iterator[tuple[str, Source, str]]:
