@@ -198,7 +198,8 @@ def test_federated_name_is_found_once_and_refused_if_shared(site):
 def test_next_owner_of_a_disabled_users_name_inherits_nothing(site):
     user = site.directory_user()
     logins = Logins(user)
-    site.cloud.call("POST", "/credentials", {"credential": {"type": "totp", "blob": "GEZDGNBV", "user_id": user.id}})
+    totp = {"type": "totp", "blob": "GEZDGNBV", "user_id": user.id}
+    site.cloud.call("POST", "/credentials", {"credential": totp}, user.token)
     site.disable_in_directory(user)
     assert "application credential" in logins.working()  # Keystone has cached the user
 

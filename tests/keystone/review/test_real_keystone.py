@@ -169,5 +169,6 @@ def test_audit_and_offboarding_agree_with_the_review(site):
 
 
 def test_each_kind_of_user_is_found_by_name(site):
-    for name, user in (("u0", "u0"), ("alice@acme", "alice"), (site.users["auditor"], "auditor")):
+    names = {"u0": "u0", "alice@example.org": "alice", "alice@example.org@acme": "alice"}
+    for name, user in (names | {site.users["auditor"]: "auditor"}).items():
         assert {row["person"]["id"] for row in site.review("--user", name)["rows"]} == {site.users[user]}
