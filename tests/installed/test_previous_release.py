@@ -46,7 +46,10 @@ FAILURES_IN_THE_PAGES = [
     ("moorage apply -f cloud --os-cloud production --state cloud.state --out files", 1),
 ]
 """Every other command must succeed with the old wheel, because two broken runs would also be equal."""
-CORRECTED_RESULTS = []
+CORRECTED_RESULTS = {
+    f"moorage get idbackend -A -o json: .items[0].{settings}.extraOptions.pool_connection_lifetime is missing"
+    for settings in ("spec", "status.accepted.settings")
+}
 """Each needs an entry in the changelog."""
 
 
@@ -168,7 +171,7 @@ def test_pages(shells, release, tmp_path):
                 shell.run("moorage down")
 
     with slapd(tmp_path / "directory") as staff:
-        assert compare(shells, journey) == CORRECTED_RESULTS
+        assert set(compare(shells, journey)) == CORRECTED_RESULTS
 
     assert [failure for failure in failures(shells[0]) if "-o json" not in failure[0]] == FAILURES_IN_THE_PAGES
 
