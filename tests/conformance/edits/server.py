@@ -33,6 +33,9 @@ class Server(AdmissionServer):
 
     def remove(self):
         """Also wait until the CRDs are gone, because the next module installs them on the same server."""
+        # kube-apiserver can lose its retry of a CRD whose storage is still starting, as it is after an update.
+        poll(self.is_served, what="storage started")
+
         super().remove()
         paths = [f"{CRDS}/{resource.group_resource}" for resource in self._resources.values()]
         poll(lambda: all(self.send("GET", path).status == 404 for path in paths), what="CRDs deleted")
