@@ -84,5 +84,5 @@ async def test_commands_name_the_repository_and_warnings_are_callouts(site):
         await page.goto(f"{site}reference/installation/")
         assert f"pipx install git+{REPOSITORY}" in await page.locator("article").inner_text()
 
-        await page.goto(f"{site}delegation/audit-log/")
-        assert "oldest backup" in await page.locator(".admonition.warning").inner_text()
+        await page.goto(f"{site}delegation/deployment/")
+        assert "Back up master.key now" in await page.locator(".admonition.warning").inner_text()
