@@ -191,7 +191,6 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/kubernetes.md
           - reference/gitops.md
           - reference/one-machine.md
-          - reference/node-events.md
   - Project:
       - changelog.md
       - security.md

@@ -44,5 +44,6 @@ def test_page_commands_succeed(tmp_path):
 
 
 def test_guide_explains_every_service_fault():
-    page = (ROOT / "docs/reference/cinder-reasons.md").read_text()
+    index = (ROOT / "docs/reference/reasons.md").read_text()
+    page = index.split("\n## Cinder's volume and backup services\n")[1].split("\n## ")[0]
     assert set(REASONS[SERVICE_UP]) - {"ServiceUp"} <= set(re.findall(r"^\| `(\w+)`", page, re.MULTILINE))

@@ -98,7 +98,8 @@ async def changed(reader: Reader, before: dict[str, str]) -> dict[str, str]:
 
 def test_guide_explains_every_reason() -> None:
     """Reasons for deployed instances are in their own guide."""
-    page = (ROOT / "docs/reference/troubleshooting.md").read_text().split("\n## Pocket-ID\n")[1].split("\n## ")[0]
+    index = (ROOT / "docs/reference/reasons.md").read_text().replace("`", "")
+    page = index.split("\n## Pocket-ID's clients, users, groups and APIs\n")[1].split("\n## ")[0]
     reasons = {reason for report in (clients, groups, apis, users) for reason in report.REASONS["Ready"]}
     lines = {
         word

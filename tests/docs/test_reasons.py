@@ -31,8 +31,14 @@ QUOTED = {"ErrImagePull"}
 """The kubelet reports these, and Moorage only quotes them in a message."""
 
 
+def entries() -> list[tuple[str, str]]:
+    """Return each reason of the index with its explanation."""
+    rows = re.findall(r"(?m)^\| `([\w`, ]+)` \| ([^ |].*) \|$", (ROOT / "docs/reference/reasons.md").read_text())
+    return [(name, text) for names, text in rows for name in names.split("`, `")]
+
+
 def listed() -> set[str]:
-    return set(re.findall(r"(?m)^\| `(\w+)` \| [^ |]", (ROOT / "docs/reference/reasons.md").read_text()))
+    return {name for name, _ in entries()}
 
 
 def _reason_expressions(node: ast.AST) -> Iterator[ast.expr]:
@@ -85,14 +91,17 @@ def test_declared_reasons_are_listed() -> None:
 
 
 def test_no_reason_has_two_notes() -> None:
-    keys = [key.value for key, _ in yaml.compose((ROOT / NOTES).read_text()).value]
+    sections = yaml.compose((ROOT / NOTES).read_text()).value
+    keys = [key.value for _, section in sections for key, _ in section.value]
     names = [name for key in keys for name in key.split(", ")]
     assert {name for name in names if names.count(name) > 1} == set()
 
 
 def test_index_links_to_a_table_on_any_page() -> None:
     text = index({"PoolFull", "ExportFull"}, {"docs/new/storage.md": TABLE}, {})
-    assert "| `ExportFull` | Add space. See [Storage: It is down](../new/storage.md#it-is-down). |" in text
+
+    section = text.partition("## [Storage: It is down](../new/storage.md#it-is-down)\n")[2]
+    assert "| `PoolFull`, `ExportFull` | Add space. |" in section
 
 
 def test_copied_row_keeps_its_links_and_names_its_other_columns() -> None:
@@ -104,10 +113,8 @@ def test_copied_row_keeps_its_links_and_names_its_other_columns() -> None:
 
 
 def test_no_entry_is_only_a_link() -> None:
-    entries = re.findall(r"(?m)^\| `(\w+)` \| (.*) \|$", (ROOT / "docs/reference/reasons.md").read_text())
-
-    assert entries
-    assert [name for name, text in entries if re.search(r"(^|<br>) *(See )?\[[^]]*\]\([^)]*\)\.?($|<br>)", text)] == []
+    assert entries()
+    assert [name for name, text in entries() if re.fullmatch(r"(See )?\[[^]]*\]\([^)]*\)\.?", text)] == []
 
 
 def test_a_mention_is_no_explanation() -> None:
@@ -117,4 +124,4 @@ def test_a_mention_is_no_explanation() -> None:
 
 def test_note_that_repeats_a_table_is_refused() -> None:
     with pytest.raises(SystemExit, match="PoolFull has a row"):
-        index(set(), {"docs/storage.md": TABLE}, {"PoolFull": "Add space."})
+        index(set(), {"docs/storage.md": TABLE}, {"Storage": {"PoolFull": "Add space."}})

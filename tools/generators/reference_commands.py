@@ -28,8 +28,10 @@ def page() -> Iterator[str]:
     yield "These options and arguments mean the same in every command that names them without a description.\n"
     yield _block(formatter.getvalue())
 
-    for context in commands:
-        yield from _section(context, common)
+    for position, context in enumerate(commands):
+        # Commands such as `client create` and `client update` share most of their options.
+        similar = max([root, *commands[:position]], key=lambda other: len(_repeated_options(context, other, common)))
+        yield from _section(context, common, similar)
 
 
 def _commands(context: click.Context) -> Iterator[click.Context]:
@@ -62,21 +64,38 @@ def _common_rows(commands: Iterable[click.Context]) -> set[HelpRow]:
     return set(by_name.values())
 
 
-def _section(context: click.Context, common: set[HelpRow]) -> Iterator[str]:
+def _section(context: click.Context, common: set[HelpRow], previous: click.Context) -> Iterator[str]:
+    repeated = _repeated_options(context, previous, common)
     formatter = context.make_formatter()
-    context.command.format_usage(context, formatter)
+    if any(isinstance(param, click.Argument) for param in context.command.params):
+        context.command.format_usage(context, formatter)
     context.command.format_help_text(context, formatter)
     for title, type_ in (("Positional arguments", click.Argument), ("Options", click.Option)):
-        if rows := [row for row in _rows(context, type_) if row not in common]:
+        if rows := [row for row in _rows(context, type_) if row not in common and row not in repeated]:
             with formatter.section(title):
                 formatter.write_dl(rows)
 
     yield f"## {context.command_path}\n"
     yield _block(formatter.getvalue())
 
-    if names := [f"`{_name(row)}`" for row in _rows(context, click.Option) if row in common]:
-        yield f"[Common options](#common-options): {', '.join(names)}\n"
+    if repeated:
+        anchor = previous.command_path.replace(" ", "-")
+        yield f"[Options of `{previous.command_path}`](#{anchor}): {_names(repeated)}\n"
+
+    if rows := [row for row in _rows(context, click.Option) if row in common]:
+        yield f"[Common options](#common-options): {_names(rows)}\n"
+
+
+def _repeated_options(context: click.Context, previous: click.Context, common: set[HelpRow]) -> list[HelpRow]:
+    """Find the options that an earlier command describes, if they are many."""
+    shared = set(_rows(previous, click.Option)) - common
+    rows = [row for row in _rows(context, click.Option) if row in shared]
+    return rows if len(rows) >= _COMMON_FROM else []
+
+
+def _names(rows: Iterable[HelpRow]) -> str:
+    return ", ".join(f"`{_name(row)}`" for row in rows)
 
 
 def _block(text: str) -> str:
-    return f"```\n{text.rstrip()}\n```\n"
+    return f"```\n{text.strip('\n')}\n```\n"

@@ -1,4 +1,4 @@
-"""Generate a kind's reference page: an example, one table per object, conditions, events and printed columns."""
+"""Generate a kind's reference page: an example, one table per object, conditions and events."""
 
 import json
 import re
@@ -32,7 +32,6 @@ _COMMON = {
 }
 """The objects on COMMON_PAGE, each with a field that has its schema."""
 _COMMON_STATUS = ("conditions", "health", "lastHandledReconcileAt", "observedGeneration")
-_COMMON_COLUMNS = ("Ready", "Health", "Age")
 _BOOKKEEPING = {
     "Health": {"reached", "refusals"},
     "status.backupTarget": {"uid", "generation", "rejections"},
@@ -43,19 +42,18 @@ _BOOKKEEPING = {
         *("awaitedID", "clientSecret", "clientSecretSourceVersion", "credentials", "groupsVanished", "moving"),
         *("initialSecretPending", "managedAPIKeyIDs", "managedAPIPermissionIDs", "managedAPIs", "pendingAPIKeyMark"),
         *("resolvedReferences", "scimGeneration", "unproven"),
+        *("approved", "fallback", "lastStorage", "projects", "statedDefaults", "waitingForMovesSince"),
     },
 }
 """The fields of each table in which controllers keep their own records. Pages only name them."""
 _BOUNDS = {
-    "minLength": "minimum length",
-    "maxLength": "maximum length",
-    "minimum": "minimum",
-    "maximum": "maximum",
-    "minItems": "minimum items",
-    "maxItems": "maximum items",
-    "maxProperties": "maximum entries",
-    "format": "format",
+    "Length": ("minLength", "maxLength"),
+    "Value": ("minimum", "maximum"),
+    "Items": ("minItems", "maxItems"),
+    "Entries": ("minProperties", "maxProperties"),
 }
+_REPEATED_FROM = 120
+"""The length in characters from which a description is linked instead of repeated."""
 _CODE_OR_MARKUP = re.compile(r"(`[^`]*`)|([<*])")
 
 
@@ -92,7 +90,6 @@ def _page(kind: Any, links: dict[str, str]) -> Iterator[str]:
     yield from _reasons_and_events(
         system.module(kind.kind, "report"), system.module(kind.kind, "controller").CONTROLLER
     )
-    yield from _columns(column for column in kind.columns if column.name not in _COMMON_COLUMNS)
 
     notes = NOTES / f"{kind.kind.lower()}.md"
     if notes.exists():
@@ -103,11 +100,6 @@ def _example(kind: Any) -> str:
     _, manifests = starter_file(kind.kind, None, None)
     documents = re.split(r"(?m)^---\n", manifests)
     return next(document for document in documents if f"\nkind: {kind.kind}\n" in document).strip()
-
-
-def _columns(columns: Iterable[Any]) -> Iterator[str]:
-    yield "## Printed columns\n"
-    yield from (f"- {column.name}: `{column.json_path}`" for column in columns)
 
 
 def _common_page(links: dict[str, str]) -> Iterator[str]:
@@ -125,8 +117,6 @@ def _common_page(links: dict[str, str]) -> Iterator[str]:
         yield f"## {title}\n"
         yield from _fields(_common_object(path), title, links)
 
-    yield from _columns(column for column in KINDS[0].columns if column.name in _COMMON_COLUMNS)
-
 
 def _common_object(path: str) -> dict[str, Any]:
     name, *fields = path.split(".")
@@ -134,8 +124,15 @@ def _common_object(path: str) -> dict[str, Any]:
     return _element(find(name, kind.schema(), fields).node)
 
 
-def _fields(node: dict[str, Any], path: str, links: dict[str, str], rules: Iterable[str] = ()) -> Iterator[str]:
+def _fields(
+    node: dict[str, Any],
+    path: str,
+    links: dict[str, str],
+    rules: Iterable[str] = (),
+    described: dict[tuple[str, str], str] | None = None,
+) -> Iterator[str]:
     """Describe an object, and then the objects in it. `links` locates the table of each shape, so that none repeats."""
+    described = {} if described is None else described
     nested = {}
     bookkeeping = []
     shared_limits = _shared_limits(node)
@@ -150,7 +147,11 @@ def _fields(node: dict[str, Any], path: str, links: dict[str, str], rules: Itera
             child_path = f"{path}.{name}{'[]' if 'items' in child else ''}"
             links[shape] = f"#{_anchor(child_path)}"
             nested[child_path] = _element(child)
-        yield _row(name, child, links.get(shape), shared_limits, is_required=name in node.get("required", ()))
+
+        type_ = f"[{type_name(child)}]({links[shape]})" if shape else type_name(child)
+        if name in node.get("required", ()):
+            type_ += ", **required**"
+        yield f"| `{name}` | {type_} | {_once(_description(child, shared_limits), name, path, described)} |"
     yield ""
 
     for limit in shared_limits:
@@ -167,7 +168,7 @@ def _fields(node: dict[str, Any], path: str, links: dict[str, str], rules: Itera
     # Only top-level objects get the heading level that the table of contents lists.
     for child_path, child in nested.items():
         yield f"{'####' if '.' in path else '###'} `{child_path}`\n"
-        yield from _fields(child, child_path, links)
+        yield from _fields(child, child_path, links, described=described)
 
 
 def _element(node: dict[str, Any]) -> dict[str, Any]:
@@ -183,11 +184,15 @@ def _anchor(heading: str) -> str:
     return re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
 
 
-def _row(name: str, node: dict[str, Any], link: str | None, shared_limits: list[str], *, is_required: bool) -> str:
-    type_ = f"[{type_name(node)}]({link})" if link else type_name(node)
-    if is_required:
-        type_ += ", **required**"
+def _once(description: str, name: str, path: str, described: dict[tuple[str, str], str]) -> str:
+    """Replace a long description with a link, if an earlier table of the page has it for a field of the same name."""
+    first = described.setdefault((name, description), path)
+    if first == path or len(description) < _REPEATED_FROM:
+        return description
+    return f"The same as in [`{first}`](#{_anchor(first)})."
 
+
+def _description(node: dict[str, Any], shared_limits: list[str]) -> str:
     items = node.get("items") or {}
     lines = [_text(node.get("description", ""))]
     if "default" in node:
@@ -201,15 +206,23 @@ def _row(name: str, node: dict[str, Any], link: str | None, shared_limits: list[
         rules = [rule for rule in rules if not rule.endswith(" is immutable")]
     lines += [f"Rule: {rule}" for rule in rules]
 
-    description = "<br>".join(lines).replace("|", r"\|")
-    return f"| `{name}` | {type_} | {description} |"
+    return "<br>".join(lines).replace("|", r"\|")
 
 
 def _limits(node: dict[str, Any], scope: str) -> Iterator[str]:
     if "enum" in node:
         yield f"One of{scope}: {', '.join(f'`{json.dumps(value)}`' for value in node['enum'])}"
-    if bounds := [f"{label} {node[name]}" for name, label in _BOUNDS.items() if node.get(name) not in (None, "int32")]:
-        yield f"Limits{scope}: {', '.join(bounds)}"
+    for label, names in _BOUNDS.items():
+        least, most = map(node.get, names)
+        if least is not None and most is not None:
+            yield f"{label}{scope}: {least} to {most}"
+        elif least is not None:
+            yield f"Minimum {label.lower()}{scope}: {least}"
+        elif most is not None:
+            yield f"Maximum {label.lower()}{scope}: {most}"
+
+    if node.get("format") not in (None, "int32"):
+        yield f"Format{scope}: {node['format']}"
 
 
 def _shared_limits(node: dict[str, Any]) -> list[str]:

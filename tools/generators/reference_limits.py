@@ -11,7 +11,6 @@ from moorage.app.offline.limits import WAYS_ON
 
 PAGE = "docs/reference/limits.md"
 _GROWING = "| Kind | Field | Entries | Past the limit |\n|---|---|---|---|\n"
-_OTHERS = "| Entries | Fields |\n|---|---|\n"
 
 
 def with_tables(page: str, files: dict[str, str]) -> str:
@@ -22,20 +21,18 @@ def with_tables(page: str, files: dict[str, str]) -> str:
             for limit in _limits(spec, "spec"):
                 kinds[limit].append(crd["spec"]["names"]["kind"])
 
-    growing = [
-        f"| {', '.join(names)} | `{path}` | {most:,} | {WAYS_ON[path][0].upper()}{WAYS_ON[path][1:]} |\n"
-        for (path, most), names in kinds.items()
-        if path in WAYS_ON
-    ]
     assert {path for path, _ in kinds} >= WAYS_ON.keys(), "WAYS_ON names a field that has no limit"
 
-    others = defaultdict(set)
-    for path, most in kinds:
-        if path not in WAYS_ON:
-            others[most].add(f"`{path.rpartition('.')[2]}`")
-    rows = [f"| {most:,} | {', '.join(sorted(names))} |\n" for most, names in sorted(others.items())]
+    fields = defaultdict(list)
+    for (path, most), names in kinds.items():
+        if way_on := WAYS_ON.get(path):
+            fields[", ".join(names), most, way_on].append(f"`{path}`")
 
-    return _replaced(_replaced(page, _GROWING, growing), _OTHERS, rows)
+    rows = [
+        f"| {names} | {', '.join(paths)} | {most:,} | {way_on[0].upper()}{way_on[1:]} |\n"
+        for (names, most, way_on), paths in fields.items()
+    ]
+    return _replaced(page, _GROWING, rows)
 
 
 def _limits(schema: dict[str, Any], path: str) -> Iterator[tuple[str, int]]:
