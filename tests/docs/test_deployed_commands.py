@@ -45,8 +45,8 @@ async def test_page_commands_succeed(page: str, reader: Reader) -> None:
 
 
 def test_guide_explains_every_reason() -> None:
-    page = (ROOT / "docs/reference/pocketid.md").read_text()
-    section = page.split("\n## Reasons of an instance\n")[1].split("\n## ")[0]
+    page = (ROOT / "docs/reference/reasons.md").read_text().replace("`", "")
+    section = page.split("\n## Pocket-ID instances\n")[1].split("\n## ")[0]
     rows = [line for line in section.splitlines() if line.startswith("| ")]
     explained = [word.strip() for row in rows for word in row.split("|")[1].split(",")]
     assert {*REASONS["Ready"]} - {"Ready"} == {word for word in explained if word in REASONS["Ready"]}

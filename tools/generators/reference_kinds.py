@@ -75,7 +75,7 @@ def _page(kind: Any, links: dict[str, str]) -> Iterator[str]:
     yield "## Example\n"
     yield f"```yaml\n{_example(kind)}\n```\n"
     short_names = "".join(f", and `{name}` is a short name" for name in kind.short_names)
-    yield f"Its plural is `{kind.plural}`{short_names}. See also [what all kinds have in common]({COMMON_PAGE}).\n"
+    yield f"Its plural is `{kind.plural}`{short_names}.\n"
 
     yield "## Spec\n"
     yield from _fields(schema["properties"]["spec"], "spec", links, _rules(schema))

@@ -40,13 +40,12 @@ Causes of held changes:
 
 Keystone and Cinder:
   SecretsAvailable, CredentialsAvailable: The required Secrets exist and are usable.
-  WaitingForDBCredentials: The database's Secret is missing or unusable. Create or correct it.
-  WaitingForAdminCredentials, AdminSecretInvalid: The Secret with the administrator's password is missing or unusable. Create or correct it.
+  WaitingForDBCredentials, WaitingForAdminCredentials, AdminSecretInvalid, WaitingForMessagingCredentials, WaitingForServiceUserCredentials: The Secret of the database, administrator, broker or service user is missing or unusable. Create or correct it.
   ConfigError: Moorage cannot safely build a configuration from the spec. Correct the field that the message names.
   SecretStoreNotReady: The [secret store](other-operators.md#secret-store) is missing or not ready. Check its status.
   CRDNotInstalled, GatewayAPINotInstalled, VPANotInstalled: A field needs [another operator or API](other-operators.md). Install that, or remove the field.
   NetworkPolicyReady: The NetworkPolicy is up to date.
-  NetworkPolicyNotRequired: The spec asks for no NetworkPolicy.
+  NetworkPolicyNotRequired, TrustFlushNotRequired, BootstrapNotRequired, BackupNotRequired: The spec does not ask for this feature.
   DatabaseSynced: The database's schema matches the release.
   DBSyncInProgress: A Job is checking the database or updating its schema. Wait for it.
   DBSyncFailed: The Job that checks the database or updates its schema failed. Read its output in the message, and fix the account, server or release.
@@ -101,7 +100,6 @@ Keystone:
   MigratingCredentials: A Job is encrypting the stored credentials again before a key rotation. Wait for it.
   CredentialMigrationFailed: The Job that encrypts the stored credentials again failed, so their keys do not rotate. Read its log.
   TrustFlushReady: The CronJob that purges old trusts is configured.
-  TrustFlushNotRequired: The spec asks for no purge of old trusts.
   KeysBackedUp: The secret store has a copy of the keys.
   PushSecretNotSynced: External Secrets has not written the keys or [the password](other-operators.md#password-rotation) to the store. Check the PushSecret's status.
   PasswordRotationConfigured: Rotation of the administrator's password is set up. The message says if it is suspended.
@@ -120,7 +118,7 @@ Keystone:
 Progress and events of identity backends:
   DomainProvisioned: The backend's domain exists in Keystone.
   DomainAdopted: The backend uses a domain that already existed.
-  DomainCreated, DomainUpdated, DomainDeleted: Moorage made this change to the backend's domain.
+  DomainCreated, DomainUpdated, DomainDeleted, IdentityProviderCreated, IdentityProviderUpdated, IdentityProviderEnabled, MappingCreated, MappingUpdated, ProtocolCreated, ProtocolUpdated: Moorage made this change in Keystone.
   DomainRetained: The backend was deleted, and its domain stays in Keystone. The message says why.
   DomainLeftDisabled: The domain stays in Keystone, but may be disabled. The event has the command that enables it.
   DomainConfigWritten, DomainConfigDeleted: Moorage made this change to the domain's LDAP settings in Keystone's database.
@@ -130,22 +128,19 @@ Progress and events of identity backends:
   Adopting: Moorage is recording the existing settings before it changes them. Wait for it.
   AdoptedProviderDisabled: Someone disabled the identity provider in Keystone, and Moorage does not enable it. Follow the message.
   IdentityProviderNotFound: The adopted provider was deleted in Keystone. Create it there again, or [recreate the backend](troubleshooting.md#recreate-a-resource).
-  IdentityProviderCreated, IdentityProviderUpdated, IdentityProviderEnabled: Moorage made this change to the identity provider in Keystone.
   IdentityProviderRetained: The backend was deleted. Its identity provider and users [stay in Keystone, locked](federation.md#deletion).
   FederatedUsersChanged: The provider's users were locked or deleted with their backend, or unlocked at its return. A warning names one whom Keystone refused to change.
   IdentityProviderReleased, Released: The login settings stay in Keystone, and Moorage no longer manages them.
   ReleaseFailed: Moorage could not release or restore a deleted backend's objects. Fix the error in the message.
   MappingsApplied: The mapping rules, groups and roles are in effect.
-  MappingCreated, MappingUpdated: Moorage has written the mapping rules to Keystone.
   MappingCaution: A mapping rule may not do what you intend. Read the message, and try the rule with `moorage mapping test`.
   MappingRetained: A mapping stays in Keystone, because something else uses it. The message names its user.
-  ProtocolCreated, ProtocolUpdated: Moorage has written the protocol, which connects the provider to its mapping.
   FederationGroupCreated: Moorage has created a group of `spec.groups`.
   FederationGroupReleased: A group is no longer declared. It stays in Keystone, without the roles that this backend gave it.
   AssigningRoles: Moorage is about to grant the declared roles. Wait for it.
   RolesGranted: Moorage has granted declared roles to groups.
   RoleRevoked: Moorage has revoked a role. The event is a warning if [someone else assigned it](ldap.md#own-all-roles).
-  RoleRetained: A role that you removed stays, because [Moorage never adopted it](ldap.md#role-assignments). Revoke it yourself, or declare it again.
+  RoleRetained: A role that you removed stays, because Moorage never adopted it. Revoke it yourself, or declare it again.
   UserRolesFound: Some users have direct roles, which Moorage [never revokes](ldap.md#own-all-roles). Review them.
   AccessReduced: An LDAP edit rolled out, and [some users lost access](held-changes.md#who-keeps-access). Revert it if you did not intend that.
   AccessWidened: An LDAP edit rolled out, and [some users gained access](held-changes.md#who-keeps-access). Revert it if you did not intend that.
@@ -156,8 +151,6 @@ Progress and events of identity backends:
   ClientAccepted, ProviderResponds: An endpoint of the provider passed [its check](provider-probes.md).
 
 Cinder:
-  WaitingForMessagingCredentials: The broker's Secret is missing or unusable. Create or correct it.
-  WaitingForServiceUserCredentials: The Secret with the service user's password is missing or unusable. Create or correct it.
   WaitingForDelegationCA: The Secret in `spec.delegation.caBundleSecretRef` is missing or has no PEM certificate. Create or correct it.
   TestingImage: A Job is testing the new image before the rollout. Wait for it.
   UpgradeStarted, UpgradeComplete: An upgrade has begun or finished. The message names the release.
@@ -166,7 +159,6 @@ Cinder:
   ImageReleaseMismatch: The image's tag and `spec.openStackRelease` name different releases. Make them match.
   VersionParseError: A release name cannot be compared. Write it as `YYYY.1` or `YYYY.2`.
   UpgradeTargetChanged: '`spec.openStackRelease` changed during an upgrade. Set it back, and let that upgrade finish.'
-  BootstrapNotRequired: The spec does not ask Moorage to register Cinder in Keystone.
   APIUp: At least one API pod is ready.
   SchedulerReady, SchedulerUp: The scheduler runs, and is connected to the broker.
   WaitingForScheduler: The scheduler's pods are not ready. If this lasts, check that they can log in to the broker.
@@ -182,7 +174,6 @@ Cinder:
   ServiceRemoveSkipped: The backend was [deleted without its clean-up Job](cinder-operations.md#detaching), so its service stays registered.
   CredentialsNotRequired: An NFS export needs no credentials.
   BackupReady: The backup service is running.
-  BackupNotRequired: The Cinder has no backup target.
   WaitingForBackup: The backup service is starting, or its Secret is unusable. Follow the message.
   BackupServiceDown: The backup service is not up. Read the Cinder's condition `BackupReady`.
   MultipleBackupBackends: A Cinder can have only one backup target. Remove one of them.
@@ -200,12 +191,10 @@ Progress and events of Pocket-ID and delegation:
   ObjectsLeft: The instance was deleted, so Moorage can no longer delete the listed objects from the server. Delete them there yourself.
   IssuerMismatch: The server's issuer differs from the one in the clients' Secrets, so applications reject its tokens. Make `external.url` match it.
   AwaitingFirstUser: The deployed server has no user, so its first visitor would become administrator. [Declare one](../guides/pocketid-instance.md#create-an-administrator).
-  NamespacesNotListed: Other namespaces [were using the instance or API](pocketid.md#share-an-instance) without being listed. Add the line in the message to the manifest.
+  NamespacesNotListed: Other namespaces use the instance or API without [being listed](pocketid.md#share-an-instance), and keep working. Add the line in the message to the manifest.
   InstanceFailing: The resource's PocketIDInstance is failing. Read that instance's status.
   Reconciled: The object in Pocket-ID matches the manifest.
-  UserCreated, UserUpdated, UserDeleted: Moorage made this change to the user in Pocket-ID.
-  GroupCreated, GroupUpdated, GroupDeleted: Moorage made this change to the group in Pocket-ID.
-  APICreated, APIUpdated, APIDeleted: Moorage made this change to the API in Pocket-ID.
+  UserCreated, UserUpdated, UserDeleted, GroupCreated, GroupUpdated, GroupDeleted, APICreated, APIUpdated, APIDeleted: Moorage made this change in Pocket-ID.
   ClientCreated, ClientUpdated, ClientDeleted: Moorage made this change to the client in Pocket-ID or in the delegation service.
   UserAdopted, GroupAdopted, APIAdopted, ClientAdopted: The object already existed on the server, and this resource now manages it.
   APIKeyDeleted: Moorage has deleted one of the user's API keys.
