@@ -2,7 +2,7 @@
 
 import asyncio
 
-from moorage.cli.wait_progress import Progress
+from moorage.cli.wait_loop import Progress
 from moorage.core.conditions import false
 from moorage.core.pending_edits import with_pending_notice
 

@@ -8,10 +8,15 @@ import click
 
 from moorage.app.connection.cluster import Target, with_client
 from moorage.cli.manifest_input import filename_option, optional_paths_argument, read_manifests
-from moorage.cli.options import context_option, kubeconfig_option, namespace_option
+from moorage.cli.options import (
+    namespace_option,
+    target_options,
+    timeout_option,
+    wait_option,
+    wait_seconds,
+)
 from moorage.cli.output import print_error, print_note, print_warning
 from moorage.cli.state import StateOptions, change_cloud, current_option, prune_option, state_options
-from moorage.cli.wait_options import timeout_option, wait_option, wait_seconds
 from moorage.core.errors import RefusedError
 from moorage.core.printable import printable
 
@@ -33,8 +38,7 @@ class _Apply(click.Command):
 @wait_option
 @timeout_option
 @namespace_option
-@kubeconfig_option
-@context_option
+@target_options
 @state_options
 @prune_option
 @current_option
@@ -44,9 +48,7 @@ def command(
     dry_run: bool,
     wait: bool,
     timeout: str,
-    namespace: str | None,
-    kubeconfig: str | None,
-    context: str | None,
+    target: Target,
     options: StateOptions,
     prune: bool,
     current: tuple[Path, ...],
@@ -68,12 +70,11 @@ def command(
     Example:  moorage apply --wait -f keystone.yaml
     """
     seconds = wait_seconds(timeout, wait=wait)
-    target = Target(kubeconfig, context, namespace)
     found, skipped, _ = read_manifests((*filenames, *paths), target)
     if options.state:
         from moorage.app.state.declare import Request
 
-        request = Request(found, namespace or "default", prune=prune, skipped=skipped)
+        request = Request(found, target.namespace or "default", prune=prune, skipped=skipped)
         change_cloud(options, request, dry_run=dry_run, current=current)
 
     from moorage.app.resources.apply import InvalidManifestsError, apply_manifests
@@ -87,9 +88,9 @@ def command(
 
     async def work(client: Client, where: str) -> None:
         applied = []
-        async for done in apply_manifests(client, where, found, dry_run=dry_run, only_namespace=bool(namespace)):
+        async for done in apply_manifests(client, where, found, dry_run=dry_run, only_namespace=bool(target.namespace)):
             for warning in done.warnings:
-                click.echo(printable(f"warning: {done.label}: {warning}"), err=True)
+                print_warning(f"{done.label}: {warning}")
             click.echo(printable(f"{done.label} {done.outcome}{' (dry run)' if dry_run else ''}"))
             applied.append(done)
 

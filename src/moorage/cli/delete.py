@@ -1,5 +1,6 @@
 """The `moorage delete` command."""
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 import click
@@ -7,13 +8,12 @@ import click
 from moorage.app.connection.cluster import resource_named, with_client
 from moorage.app.connection.selection import Selection, missing
 from moorage.cli.options import positive_seconds
+from moorage.cli.output import print_stderr
 from moorage.cli.selection import resource_arguments
 from moorage.cli.state import StateOptions, change_cloud, state_options
 from moorage.core.printable import printable
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from moorage.kube.client import Client
 
 
@@ -60,7 +60,7 @@ def command(selection: Selection, dry_run: bool, no_wait: bool, timeout: str, op
             timeout=seconds,
             dry_run=dry_run,
             report=report,
-            progress=lambda label, text: click.echo(printable(f"{label}: {text}"), err=True),
+            progress=lambda label, text: print_stderr(f"{label}: {text}"),
         )
         doomed = await selection.resolve(client, where)
         if selection.manifests:

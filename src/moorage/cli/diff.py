@@ -6,12 +6,11 @@ from moorage.app.connection.cluster import Target, with_client
 from moorage.cli.manifest_input import all_paths, filename_option, optional_paths_argument, read_manifests
 from moorage.cli.options import (
     Output,
-    context_option,
-    kubeconfig_option,
     namespace_option,
     output_option,
+    target_options,
 )
-from moorage.cli.output import print_error, print_json, print_note
+from moorage.cli.output import print_error, print_json, print_note, print_stderr
 from moorage.core.printable import printable
 
 
@@ -20,16 +19,8 @@ from moorage.core.printable import printable
 @filename_option
 @output_option
 @namespace_option
-@kubeconfig_option
-@context_option
-def command(
-    paths: tuple[str, ...],
-    filenames: tuple[str, ...],
-    output: Output,
-    namespace: str | None,
-    kubeconfig: str | None,
-    context: str | None,
-) -> None:
+@target_options
+def command(paths: tuple[str, ...], filenames: tuple[str, ...], output: Output, target: Target) -> None:
     """Show what apply would change on a cluster or one machine.
 
     Use `diff` before `apply`, to compare manifests with the objects that Moorage has stored. Use `plan` to compare them
@@ -42,14 +33,11 @@ def command(
     """
     from moorage.app.resources.diff import compare_manifests
 
-    target = Target(kubeconfig, context, namespace)
     found = read_manifests(all_paths(filenames, paths), target, allow_empty=True).manifests
     lines, refused, warnings = with_client(target, lambda client, where: compare_manifests(client, where, found))
 
     for finding in warnings:
-        click.echo(
-            printable(f"{finding.kind} {finding.namespace}/{finding.name}: warning: {finding.message}"), err=True
-        )
+        print_stderr(f"{finding.kind} {finding.namespace}/{finding.name}: warning: {finding.message}")
     for why in refused:
         print_error(printable(why))
     if output is Output.json:

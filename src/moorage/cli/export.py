@@ -9,7 +9,7 @@ import click
 from moorage.app.export.reasons import Reason
 from moorage.cli.manifest_input import all_paths, filename_option, optional_paths_argument
 from moorage.cli.options import Output, document_option, output_option
-from moorage.cli.output import print_json
+from moorage.cli.output import print_json, print_stderr
 from moorage.core.printable import printable
 
 if TYPE_CHECKING:
@@ -82,7 +82,7 @@ def command(
         *(f"{item.source}: conflict {item.reason}: {item.message}" for item in result.conflicts),
     ]
     for line in problems:
-        click.echo(printable(line), err=True)
+        print_stderr(line)
     if output is Output.json:
         print_json({"out": str(out), "layout": layout, **_to_wire(result)})
     elif result.refused:

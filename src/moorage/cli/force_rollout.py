@@ -11,6 +11,7 @@ from moorage.app.resources.status import state_of
 from moorage.cli.output import print_remaining_access
 from moorage.cli.selection import resource_arguments
 from moorage.cli.state import check_state_options, state_option
+from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
@@ -45,7 +46,6 @@ def command(selection: Selection, revision: str | None, dry_run: bool, state: Pa
     """
     from moorage.app.resources.held import held_change
     from moorage.app.resources.triggers import annotate
-    from moorage.core.edits import FORCE_ROLLOUT
 
     remaining: list[str] = []
     outcome = "would be forced" if dry_run else "forced"

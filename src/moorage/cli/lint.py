@@ -10,7 +10,7 @@ from moorage.cli.options import (
     Output,
     output_option,
 )
-from moorage.cli.output import check_summary, print_json
+from moorage.cli.output import check_summary, print_json, print_stderr
 from moorage.core.errors import InputError
 from moorage.core.printable import printable
 
@@ -68,7 +68,7 @@ def command(
         print_json(result.to_wire(strict=strict), one_line=True)
     else:
         for note in result.notes:
-            click.echo(printable(str(note)), err=True)
+            print_stderr(str(note))
         for finding in result.findings:
             click.echo(printable(f"{_where(finding)}: {finding.severity}: {finding.message}"))
         for role in result.roles:

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Literal
 import click
 
 from moorage.app.connection.cluster import Target, with_client
-from moorage.cli.options import context_option, kubeconfig_option, namespace_option, positive_seconds
+from moorage.cli.options import namespace_option, positive_seconds, target_options
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
@@ -33,16 +33,8 @@ def manage_command(kind: Literal["Keystone", "Cinder"], inputs: str, example: st
     @click.option("--name", f"--{kind.lower()}", help=f"Name of the {kind}. Default: the only one.")
     @start_timeout_option
     @namespace_option
-    @kubeconfig_option
-    @context_option
-    def command(
-        args: tuple[str, ...],
-        name: str | None,
-        start_timeout: str,
-        namespace: str | None,
-        kubeconfig: str | None,
-        context: str | None,
-    ) -> None:
+    @target_options
+    def command(args: tuple[str, ...], name: str | None, start_timeout: str, target: Target) -> None:
         from moorage.app.connection.service_lookup import find_cinder, find_keystone
         from moorage.app.jobs.manage import run_manage
 
@@ -53,7 +45,7 @@ def manage_command(kind: Literal["Keystone", "Cinder"], inputs: str, example: st
             service = await find(client, where, name)
             return await run_manage(client, service.instance, args, click.echo, limit)
 
-        if code := with_client(Target(kubeconfig, context, namespace), run):
+        if code := with_client(target, run):
             click.echo(f"error: {program} exited with code {code}", err=True)
             raise click.exceptions.Exit(code)
 

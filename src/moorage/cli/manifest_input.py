@@ -7,9 +7,8 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from moorage.cli import completers
-from moorage.cli.output import print_warning
+from moorage.cli.output import print_stderr, print_warning
 from moorage.core.errors import InputError
-from moorage.core.printable import printable
 
 if TYPE_CHECKING:
     from moorage.app.connection.cluster import Target
@@ -48,7 +47,7 @@ def read_manifests(paths: Sequence[str], target: Target, *, allow_empty: bool = 
 
     found = manifest_files.load(paths, partial(_default_namespace, target))
     for note in found.notes:
-        click.echo(printable(str(note)), err=True)
+        print_stderr(str(note))
     for override in found.overrides:
         print_warning(f"{override.label}: {override}")
 

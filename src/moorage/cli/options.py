@@ -1,11 +1,15 @@
 """Options that several commands share."""
 
 import enum
+import functools
+from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
+from click.core import ParameterSource
 
+from moorage.app.connection.cluster import Target
 from moorage.app.machine import DEFAULT_DATA
 from moorage.cli import completers
 from moorage.core.durations import parse_duration
@@ -13,6 +17,9 @@ from moorage.core.errors import InputError
 
 if TYPE_CHECKING:
     from moorage.core.addresses import Network
+
+
+Callback = Callable[..., None]
 
 
 def _seconds(option: str, text: str) -> float:
@@ -67,6 +74,11 @@ namespace_option = click.option(
 all_namespaces_option = click.option(
     "--all-namespaces", "-A", "everywhere", is_flag=True, help="Include all namespaces."
 )
+wait_option = click.option(
+    "--wait", is_flag=True, help="Wait until the change is rolled out, and fail if it is rejected."
+)
+timeout_option = click.option("--timeout", default="30m", help="With --wait: how long to wait, such as 90s or 5m.")
+"""The default covers a first image build on a slow host."""
 probe_interval_option = click.option("--probe-interval", default="2m", help="Interval between health checks.")
 allowed_networks_option = click.option(
     "--allow-private-networks",
@@ -101,6 +113,32 @@ fail_on_option = click.option(
     default="broken",
     help="Exit with status 1 if a finding is at least this severe.",
 )
+
+
+def stacked(*decorators: Callable[[Callback], Callback]) -> Callable[[Callback], Callback]:
+    """Combine decorators into one, which acts as if they were written one above the other."""
+    return lambda callback: functools.reduce(lambda inner, add: add(inner), reversed(decorators), callback)
+
+
+def target_options(callback: Callback) -> Callback:
+    """Add --kubeconfig and --context, and pass them as `target`, with -n and -A if the command has those."""
+
+    @kubeconfig_option
+    @context_option
+    @functools.wraps(callback)
+    def with_target(
+        kubeconfig: str | None, context: str | None, namespace: str | None = None, everywhere: bool = False, **rest: Any
+    ) -> None:
+        callback(target=Target(kubeconfig, context, namespace, everywhere), **rest)
+
+    return with_target
+
+
+def wait_seconds(timeout: str, *, wait: bool) -> float:
+    """Parse `--timeout`, which would silently do nothing without `--wait`."""
+    if not wait and click.get_current_context().get_parameter_source("timeout") is ParameterSource.COMMANDLINE:
+        raise click.UsageError("--timeout needs --wait")
+    return positive_seconds("--timeout", timeout)
 
 
 def allowed_networks(text: str) -> tuple[Network, ...]:

@@ -15,6 +15,7 @@ import click
 
 from moorage.cli.options import Output
 from moorage.core.durations import format_age
+from moorage.core.errors import InputError, RefusedError
 from moorage.core.printable import printable
 
 _MESSAGE_WIDTH = 40
@@ -128,18 +129,34 @@ def _wrapped(line: str, width: int, indent: str = "  ") -> str:
     return "\n".join(rows)
 
 
+def print_stderr(line: str) -> None:
+    """Print a line on standard error, with its control characters made harmless."""
+    click.echo(printable(line), err=True)
+
+
 def print_note(text: str) -> None:
-    click.echo(printable(f"note: {text}"), err=True)
+    print_stderr(f"note: {text}")
 
 
 def print_warning(text: str) -> None:
-    click.echo(printable(f"warning: {text}"), err=True)
+    print_stderr(f"warning: {text}")
+
+
+def confirm(question: str, fix: str = "Pass --yes or --dry-run") -> None:
+    """Raise unless the user agrees."""
+    if not (sys.stdin and sys.stdin.isatty()):
+        raise InputError("--yes", "is required without a terminal, so nothing was changed", fix)
+
+    try:
+        click.confirm(f"\n{question}", abort=True, err=True)
+    except click.Abort:
+        raise RefusedError("not confirmed", "nothing was changed") from None
 
 
 def print_remaining_access(lines: Iterable[str]) -> None:
     """Call this last, so that nobody takes a removal of access for done."""
     for line in filter(None, lines):
-        click.echo(printable(line), err=True)
+        print_stderr(line)
 
 
 def print_json(value: Any, *, one_line: bool = False, ascii_only: bool = False) -> None:
@@ -171,7 +188,7 @@ def age(since: str) -> str:
     """Format the time since an RFC 3339 timestamp as kubectl does."""
     if not since:
         return ""
-    return format_age((datetime.now(UTC) - datetime.fromisoformat(since.replace("Z", "+00:00"))).total_seconds())
+    return format_age((datetime.now(UTC) - datetime.fromisoformat(since)).total_seconds())
 
 
 def check_summary(objects: int, errors: int, warnings: int) -> str:

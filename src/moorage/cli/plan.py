@@ -1,5 +1,6 @@
 """The `moorage plan` command."""
 
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -91,7 +92,6 @@ def command(
     """
     with long_imports():
         import asyncio
-        from dataclasses import replace
 
         from moorage.app.plan.affected_users import affected_users
         from moorage.app.plan.deployed import plan_commit

@@ -9,14 +9,12 @@ from moorage.app.connection.cluster import Target, kind_named, with_client
 from moorage.cli import completers
 from moorage.cli.options import (
     Output,
-    context_option,
-    kubeconfig_option,
     output_option,
+    target_options,
 )
-from moorage.cli.output import print_json, print_table
+from moorage.cli.output import print_json, print_stderr, print_table
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
-from moorage.core.printable import printable
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
@@ -53,17 +51,9 @@ def command() -> None:
 @click.option("--users/--no-users", default=True, help="Include users.")
 @output_option
 @_namespace_option
-@kubeconfig_option
-@context_option
+@target_options
 def export_all(
-    instance: str | None,
-    url: str | None,
-    api_key_file: str | None,
-    users: bool,
-    output: Output,
-    namespace: str | None,
-    kubeconfig: str | None,
-    context: str | None,
+    instance: str | None, url: str | None, api_key_file: str | None, users: bool, output: Output, target: Target
 ) -> None:
     """Print manifests for a server's users, groups, APIs and clients.
 
@@ -78,7 +68,7 @@ def export_all(
     if url is not None and instance is not None:
         raise InputError("--url", "cannot be combined with --instance", "Use only one of them")
     if url is not None:
-        found = export_of_server(url, api_key_file, namespace or "", users=users)
+        found = export_of_server(url, api_key_file, target.namespace or "", users=users)
     elif api_key_file is not None:
         raise InputError(
             "--api-key-file", "belongs to --url", "An instance has its own key, in the Secret that it names"
@@ -86,9 +76,9 @@ def export_all(
     else:
 
         async def work(client: Client, _where: str) -> Export:
-            return await export_of_instance(client, instance, namespace or "", users=users)
+            return await export_of_instance(client, instance, target.namespace or "", users=users)
 
-        found = with_client(Target(kubeconfig, context, namespace), work)
+        found = with_client(target, work)
     _print_export(found, output)
     raise click.exceptions.Exit(1 if found.left_out else 0)
 
@@ -98,16 +88,8 @@ def export_all(
 @click.option("--kind", "kinds", multiple=True, help="Only this kind. Repeatable. Default: clients, groups and APIs.")
 @output_option
 @_namespace_option
-@kubeconfig_option
-@context_option
-def orphans(
-    instance: str | None,
-    kinds: tuple[str, ...],
-    output: Output,
-    namespace: str | None,
-    kubeconfig: str | None,
-    context: str | None,
-) -> None:
+@target_options
+def orphans(instance: str | None, kinds: tuple[str, ...], output: Output, target: Target) -> None:
     """List objects in Pocket-ID that no resource owns.
 
     Objects synchronized from LDAP are not listed. Exits with status 1 if there are any orphans.
@@ -122,9 +104,9 @@ def orphans(
         raise InputError(f"--kind {foreign[0]}", "is not a kind that Pocket-ID stores", f"Use one of {', '.join(IDS)}")
 
     async def work(client: Client, _where: str) -> tuple[Orphan, ...]:
-        return await orphans_of(client, instance, namespace or "", selected)
+        return await orphans_of(client, instance, target.namespace or "", selected)
 
-    found = with_client(Target(kubeconfig, context, namespace), work)
+    found = with_client(target, work)
     if output is Output.json:
         print_json([item.to_wire() for item in found])
     elif found:
@@ -142,7 +124,7 @@ def _print_export(found: Export, output: Output) -> None:
     else:
         click.echo(manifests_text(found), nl=False)
     for note in notes(found):
-        click.echo(printable(note), err=True)
+        print_stderr(note)
 
 
 def _wire(found: Export) -> JsonObject:

@@ -8,9 +8,9 @@ import click
 
 from moorage.app.connection.cluster import moorage_kinds, with_client
 from moorage.app.connection.selection import Selection
+from moorage.cli.options import timeout_option, wait_option, wait_seconds
 from moorage.cli.selection import resource_arguments
 from moorage.cli.state import check_state_options, state_option
-from moorage.cli.wait_options import timeout_option, wait_option, wait_seconds
 from moorage.core.health import PROBE_AT
 
 if TYPE_CHECKING:

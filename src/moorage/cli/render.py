@@ -10,8 +10,7 @@ from moorage.cli.options import (
     document_option,
     output_option,
 )
-from moorage.cli.output import print_json
-from moorage.core.printable import printable
+from moorage.cli.output import print_json, print_stderr
 
 
 @click.command("render")
@@ -41,11 +40,9 @@ def command(
 
     result = render_files(all_paths(filenames, paths), out, document)
     for note in result.notes:
-        click.echo(printable(str(note)), err=True)
+        print_stderr(str(note))
     for finding in result.warnings:
-        click.echo(
-            printable(f"{finding.kind} {finding.namespace}/{finding.name}: warning: {finding.message}"), err=True
-        )
+        print_stderr(f"{finding.kind} {finding.namespace}/{finding.name}: warning: {finding.message}")
     for finding in result.refused:
         click.echo(f"{finding.kind} {finding.namespace}/{finding.name}: refused: {finding.message}", err=True)
     for kind, key, why in result.skipped:

@@ -7,8 +7,8 @@ import click
 
 from moorage.app.connection.cluster import with_client
 from moorage.app.connection.selection import Named, Selection, read
+from moorage.cli.options import timeout_option, wait_option, wait_seconds
 from moorage.cli.selection import resource_arguments
-from moorage.cli.wait_options import timeout_option, wait_option, wait_seconds
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject, text_at
 

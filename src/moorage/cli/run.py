@@ -1,5 +1,7 @@
 """The `moorage run` command."""
 
+from typing import Any
+
 import click
 
 from moorage.cli import completers
@@ -60,25 +62,13 @@ from moorage.cli.options import (
 @kubeconfig_option
 @context_option
 def command(
-    kinds: tuple[str, ...],
     namespace: str | None,
-    leader_elect: bool,
-    webhooks: bool,
-    webhook_bind: str,
-    webhook_url: str | None,
-    webhook_certificates: str | None,
-    metrics_bind: str,
-    health_bind: str,
-    workers: int,
     resync: str,
-    clusters_namespace: str,
-    cluster_domain: str,
-    shutdown_delay: str,
     probe_interval: str,
     federation_metadata_allow_cidrs: str,
-    kubeconfig: str | None,
-    context: str | None,
-    systems: tuple[str, ...] = (),
+    cluster_domain: str,
+    shutdown_delay: str,
+    **as_given: Any,
 ) -> None:
     """Run the operator against a Kubernetes cluster.
 
@@ -86,26 +76,13 @@ def command(
     """
     from moorage.app.operator import RunOptions, run_operator
 
-    run_operator(
-        RunOptions(
-            kinds=tuple(kinds or ()),
-            systems=systems,
-            namespace=namespace or "",
-            leader_elect=leader_elect,
-            webhooks=webhooks,
-            webhook_bind=webhook_bind,
-            webhook_url=webhook_url,
-            webhook_certificates=webhook_certificates,
-            metrics_bind=metrics_bind,
-            health_bind=health_bind,
-            workers=workers,
-            resync=positive_seconds("--resync", resync),
-            probe_interval=positive_seconds("--probe-interval", probe_interval),
-            allowed=allowed_networks(federation_metadata_allow_cidrs),
-            kubeconfig=kubeconfig,
-            context=context,
-            clusters_namespace=clusters_namespace,
-            cluster_domain=cluster_domain.removesuffix("."),
-            shutdown_delay=non_negative_seconds("--shutdown-delay", shutdown_delay),
-        )
+    options = RunOptions(
+        namespace=namespace or "",
+        resync=positive_seconds("--resync", resync),
+        probe_interval=positive_seconds("--probe-interval", probe_interval),
+        allowed=allowed_networks(federation_metadata_allow_cidrs),
+        cluster_domain=cluster_domain.removesuffix("."),
+        shutdown_delay=non_negative_seconds("--shutdown-delay", shutdown_delay),
+        **as_given,
     )
+    run_operator(options)

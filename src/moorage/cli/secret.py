@@ -7,7 +7,7 @@ import click
 from moorage.app.connection.cluster import Target, key_named, resource_named, with_client
 from moorage.app.connection.selection import Named
 from moorage.cli import completers
-from moorage.cli.options import context_option, kubeconfig_option, namespace_option
+from moorage.cli.options import namespace_option, target_options
 from moorage.cli.output import print_warning
 
 if TYPE_CHECKING:
@@ -47,16 +47,9 @@ def command() -> None:
 @_literals_option
 @click.option("--create-namespace", is_flag=True, help="Create the namespace if it does not exist.")
 @namespace_option
-@kubeconfig_option
-@context_option
+@target_options
 def create(
-    name: str,
-    files: tuple[str, ...],
-    literals: tuple[str, ...],
-    create_namespace: bool,
-    namespace: str | None,
-    kubeconfig: str | None,
-    context: str | None,
+    name: str, files: tuple[str, ...], literals: tuple[str, ...], create_namespace: bool, target: Target
 ) -> None:
     """Create a Secret that does not exist yet.
 
@@ -69,7 +62,7 @@ def create(
     async def work(client: Client, where: str) -> None:
         await create_secret(client, _secret(where, name), data, create_namespace=create_namespace)
 
-    with_client(Target(kubeconfig, context, namespace), work)
+    with_client(target, work)
     click.echo(f"secret/{name} created")
 
 
@@ -79,17 +72,8 @@ def create(
 @_literals_option
 @click.option("--prune", is_flag=True, help="Remove the keys that are not given.")
 @namespace_option
-@kubeconfig_option
-@context_option
-def update(
-    name: str,
-    files: tuple[str, ...],
-    literals: tuple[str, ...],
-    prune: bool,
-    namespace: str | None,
-    kubeconfig: str | None,
-    context: str | None,
-) -> None:
+@target_options
+def update(name: str, files: tuple[str, ...], literals: tuple[str, ...], prune: bool, target: Target) -> None:
     """Change values of an existing Secret.
 
     If you keep a manifest of the Secret, change that instead: applying it restores its values.
@@ -107,7 +91,7 @@ def update(
         if changes and done.has_manifest:
             print_warning("this Secret comes from a manifest. Change that too, or the next apply restores its values")
 
-    with_client(Target(kubeconfig, context, namespace), work)
+    with_client(target, work)
 
 
 def _secret(namespace: str, name: str) -> Named:

@@ -12,12 +12,10 @@ from moorage.app.connection.cluster import Target, resource_named
 from moorage.app.connection.selection import Selection
 from moorage.cli import completers
 from moorage.cli.manifest_input import filename_option, long_filename_option, read_manifests
-from moorage.cli.options import context_option, kubeconfig_option, namespace_option
+from moorage.cli.options import Callback, namespace_option, stacked, target_options
 from moorage.cli.output import print_note
 from moorage.core.errors import InputError
 from moorage.core.printable import printable
-
-Callback = Callable[..., None]
 
 
 def selection_of(
@@ -55,13 +53,12 @@ def resource_arguments(*, required: bool = True, short_filename: bool = True) ->
 
     def decorate(callback: Callback) -> Callback:
         @functools.wraps(callback)
-        def with_selection(kind: str | None, name: str | None, filenames: tuple[str, ...], **rest: Any) -> None:
-            target = Target(
-                rest.pop("kubeconfig"), rest.pop("context"), rest.pop("namespace"), rest.pop("everywhere", False)
-            )
+        def with_selection(
+            kind: str | None, name: str | None, filenames: tuple[str, ...], target: Target, **rest: Any
+        ) -> None:
             callback(selection=selection_of(kind, name, filenames, target, required=required), **rest)
 
-        decorators = (
+        add_arguments = stacked(
             click.argument(
                 "kind",
                 required=False,
@@ -71,9 +68,8 @@ def resource_arguments(*, required: bool = True, short_filename: bool = True) ->
             click.argument("name", required=False, help="Name of the resource.", shell_complete=completers.names),
             filename_option if short_filename else long_filename_option,
             namespace_option,
-            kubeconfig_option,
-            context_option,
+            target_options,
         )
-        return functools.reduce(lambda inner, add: add(inner), reversed(decorators), with_selection)
+        return add_arguments(with_selection)
 
     return decorate

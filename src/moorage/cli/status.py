@@ -1,5 +1,6 @@
 """The `moorage status` command."""
 
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import aclosing
 from typing import TYPE_CHECKING
 
@@ -11,14 +12,12 @@ from moorage.app.resources.status import State, explanation, idle_since, nothing
 from moorage.cli.options import (
     all_namespaces_option,
 )
-from moorage.cli.output import age, print_json, print_remaining_access, print_warning, print_wrapped_table
+from moorage.cli.output import age, print_json, print_remaining_access, print_stderr, print_warning, print_wrapped_table
 from moorage.cli.selection import resource_arguments
-from moorage.core.printable import printable
+from moorage.core.errors import TransportError
 from moorage.pipes import output_is_closed
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Iterator
-
     from moorage.kube.client import Client
 
 
@@ -114,7 +113,6 @@ async def _watch(
 
 async def _full_disk(client: Client) -> str:
     """Return the embedded API server's full-disk message, or ""."""
-    from moorage.core.errors import TransportError
     from moorage.kube.errors import ApiError
 
     try:
@@ -143,7 +141,7 @@ def _print(found: list[State], output: str, nothing: str = "") -> None:
     for state in found:
         _print_other_findings(state)
     for step in dict.fromkeys(step for state in found for step in _next_steps(state)):
-        click.echo(printable(f"next: {step}"), err=True)
+        print_stderr(f"next: {step}")
 
 
 def _print_other_findings(state: State) -> None:

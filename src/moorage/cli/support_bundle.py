@@ -9,10 +9,9 @@ from moorage.app.connection.cluster import Target, key_named, with_client
 from moorage.cli.options import (
     Output,
     all_namespaces_option,
-    context_option,
-    kubeconfig_option,
     namespace_option,
     output_option,
+    target_options,
 )
 from moorage.cli.output import print_json
 from moorage.core.errors import InputError
@@ -26,17 +25,8 @@ from moorage.kube.resources import PODS
 @output_option
 @namespace_option
 @all_namespaces_option
-@kubeconfig_option
-@context_option
-def command(
-    out: Path,
-    pods: tuple[str, ...],
-    output: Output,
-    namespace: str | None,
-    everywhere: bool,
-    kubeconfig: str | None,
-    context: str | None,
-) -> None:
+@target_options
+def command(out: Path, pods: tuple[str, ...], output: Output, target: Target) -> None:
     """Collect diagnostics in an archive.
 
     The archive has versions, and the statuses, events and redacted logs of Moorage's own resources and pods. No Secret
@@ -49,7 +39,6 @@ def command(
     if not out.parent.is_dir():
         raise InputError(str(out.parent), "is not a folder", "Name a file in one that exists with --out")
 
-    target = Target(kubeconfig, context, namespace, everywhere)
     files, left_out, remark = with_client(target, partial(collect, named_pods=[_pod_key(text) for text in pods]))
 
     try:

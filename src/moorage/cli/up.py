@@ -73,7 +73,7 @@ def command(
     exact: bool | None,
     detach: bool,
     print_unit: bool,
-    refresh_images: bool = False,
+    refresh_images: bool,
     **values: Any,
 ) -> None:
     """Run everything on one machine, without Kubernetes.

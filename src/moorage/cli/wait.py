@@ -38,8 +38,7 @@ def command(selection: Selection, condition: str | None, timeout: str, output: O
 
     Example:  moorage wait KeystoneIdentityBackend planetexpress -n openstack --timeout 5m
     """
-    from moorage.cli.wait_loop import Wait, follow_all
-    from moorage.cli.wait_progress import Progress
+    from moorage.cli.wait_loop import Progress, Wait, follow_all
 
     seconds = positive_seconds("--timeout", timeout)
     awaited = _awaited(selection.kind, _condition_type(condition or "Ready"))

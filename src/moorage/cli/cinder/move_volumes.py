@@ -6,10 +6,9 @@ from typing import TYPE_CHECKING
 import click
 
 from moorage.app.connection.cluster import Target, with_client
-from moorage.cli.confirmation import confirm
 from moorage.cli.manage import start_timeout_option
-from moorage.cli.options import context_option, kubeconfig_option, namespace_option, positive_seconds
-from moorage.cli.output import print_note, print_warning
+from moorage.cli.options import namespace_option, positive_seconds, target_options
+from moorage.cli.output import confirm, print_note, print_warning
 from moorage.core.errors import RefusedError
 from moorage.core.printable import printable
 
@@ -25,18 +24,9 @@ if TYPE_CHECKING:
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 @start_timeout_option
 @namespace_option
-@kubeconfig_option
-@context_option
+@target_options
 def command(
-    from_host: str,
-    to_backend: str,
-    allow_partial: bool,
-    dry_run: bool,
-    yes: bool,
-    start_timeout: str,
-    namespace: str | None,
-    kubeconfig: str | None,
-    context: str | None,
+    from_host: str, to_backend: str, allow_partial: bool, dry_run: bool, yes: bool, start_timeout: str, target: Target
 ) -> None:
     """Assign the volumes of a dead host to a backend, and remove the dead service.
 
@@ -48,7 +38,6 @@ def command(
     from moorage.app.jobs.move_volumes import Move
 
     move = Move(from_host, to_backend, positive_seconds("--start-timeout", start_timeout))
-    target = Target(kubeconfig, context, namespace)
 
     report = with_client(target, move.preview)
     _print_preview(move, report)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 import click
 
 from moorage.cli.options import positive_seconds
-from moorage.core.printable import printable
+from moorage.cli.output import print_stderr
 
 if TYPE_CHECKING:
     from moorage.cinder.audit.collect import Collector
@@ -39,7 +39,7 @@ def open_collector(os_cloud: str | None, stuck_after: str, *, quiet: bool) -> It
 
     def show_progress(line: str) -> None:
         if not quiet:
-            click.echo(printable(line), err=True)
+            print_stderr(line)
 
     limit = timedelta(seconds=min(positive_seconds("--stuck-after", stuck_after), _LONGEST))
     with open_cloud(os_cloud, _TIMEOUT) as region:

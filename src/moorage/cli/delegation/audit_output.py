@@ -1,8 +1,8 @@
 """Print audit events while they are verified, so that an export of any length needs little memory."""
 
 import sys
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from itertools import islice
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from itertools import batched
 from operator import itemgetter
 from typing import Final
 
@@ -22,7 +22,7 @@ INCOMPLETE: Final = "INCOMPLETE: the export stopped here"
 def print_json_events(events: Iterable[JsonObject]) -> None:
     """Print a JSON array. It is closed only after the last event, so that an incomplete export is not valid JSON."""
     is_started = False
-    for chunk in _chunks(events):
+    for chunk in batched(events, CHUNK_EVENTS, strict=False):
         # Without its brackets. The standard library is far slower with indentation.
         members = orjson.dumps(chunk, option=orjson.OPT_INDENT_2)[1:-2].decode()
         click.echo(f"{',' if is_started else '['}{members}", nl=False)
@@ -63,7 +63,7 @@ def print_event_table(
 
     is_started = False
     try:
-        for chunk in _chunks(events):
+        for chunk in batched(events, CHUNK_EVENTS, strict=False):
             is_started = True
             print_chunk(chunk)
     except BaseException:
@@ -81,12 +81,6 @@ def actors(event: JsonObject) -> tuple[JsonObject, JsonObject]:
     if initiator["typeURI"].endswith("/user"):
         return details(event).get("actor", {}), {"user_id": initiator["id"]}
     return details(event).get("actor", {}), {"client_id": initiator["id"], "spiffe_id": initiator.get("name")}
-
-
-def _chunks(events: Iterable[JsonObject]) -> Iterator[list[JsonObject]]:
-    rest = iter(events)
-    while chunk := list(islice(rest, CHUNK_EVENTS)):
-        yield chunk
 
 
 def _print_for_terminal(events: Sequence[JsonObject], summary: _Columns, parties: _Columns) -> None:

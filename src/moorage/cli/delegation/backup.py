@@ -52,7 +52,7 @@ def restore(
     config_path: Path,
     directories: tuple[Path, ...],
     accept_lost_revocations: bool,
-    retire_nodes: tuple[str, ...] = (),
+    retire_nodes: tuple[str, ...],
 ) -> None:
     """Restore a backup into an empty store.
 

@@ -1,12 +1,11 @@
 """`moorage delegation client`."""
 
-from collections.abc import Callable
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any
 
 import click
 
-from moorage.cli.options import output_option
+from moorage.cli.options import output_option, stacked
 from moorage.core.meta import JsonObject
 
 from .options import domain_option, given, print_record, print_records, seconds, with_cloud
@@ -14,7 +13,7 @@ from .options import domain_option, given, print_record, print_records, seconds,
 if TYPE_CHECKING:
     from moorage.delegation.admin.cloud import Cloud
 
-_SETTINGS = (
+_settings = stacked(
     click.option("--spiffe-id", "spiffe_ids", multiple=True, help="SPIFFE ID, which may end in /*. Repeatable."),
     click.option("--service-type", "service_types", multiple=True, help="Audience that it introspects. Repeatable."),
     click.option("--enable/--disable", "enabled", default=None, help="Whether the client may authenticate."),
@@ -40,12 +39,6 @@ _UNSET: dict[str, JsonObject] = {
     "max-grant-lifetime": {"max_grant_lifetime": None},
     "max-grants-per-project": {"max_grants_per_project": None},
 }
-
-
-def _settings(function: Callable[..., None]) -> Callable[..., None]:
-    for option in reversed(_SETTINGS):
-        function = option(function)
-    return function
 
 
 def _body(settings: dict[str, Any]) -> JsonObject:

@@ -42,8 +42,8 @@ def configure(
     spiffe_id: str | None,
     config_path: Path,
     output: str,
-    route: Literal["filter", "facade"] = "filter",
-    service_type: str | None = None,
+    route: Literal["filter", "facade"],
+    service_type: str | None,
     **source: Any,
 ) -> None:
     """Print the configuration for an OpenStack service.

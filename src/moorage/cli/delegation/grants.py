@@ -8,12 +8,10 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from moorage import progress
-from moorage.cli.confirmation import confirm
-from moorage.cli.options import output_option
-from moorage.cli.output import print_note, print_warning
+from moorage.cli.options import output_option, stacked
+from moorage.cli.output import confirm, print_note, print_stderr, print_warning
 from moorage.core.errors import MoorageError, RefusedError
 from moorage.core.meta import JsonObject
-from moorage.core.printable import printable
 
 from .options import given, names_option, print_record, print_records, seconds, with_cloud
 
@@ -25,7 +23,7 @@ _INCOMPLETE: Final = "your login might not see every grant that matches"
 _COMPLETE_IT: Final = (
     "Log in with system scope. To search one project, log in to it as a manager, and name it with --project"
 )
-_FILTER_OPTIONS: Final = (
+_filter_options = stacked(
     click.option("--grantor", "grantor_user_id", help="Only grants from this user: an ID, NAME or NAME@DOMAIN."),
     click.option("--user", "user_id", help="Only grants from or to this user: an ID, NAME or NAME@DOMAIN."),
     click.option("--project", "project_id", help="Only grants on this project: an ID, NAME or NAME@DOMAIN."),
@@ -36,12 +34,6 @@ _FILTER_OPTIONS: Final = (
     click.option("--issuer", help="Only grants to workloads of this issuer: a listed name or a URL."),
     click.option("--key-id", help="Only grants to workloads that carry a key with this ID."),
 )
-
-
-def _filter_options(command: Callable[..., None]) -> Callable[..., None]:
-    for option in reversed(_FILTER_OPTIONS):
-        command = option(command)
-    return command
 
 
 def _state(item: JsonObject) -> str:
@@ -124,7 +116,7 @@ def create(
     expiration: datetime | None,
     description: str | None,
     output: str,
-    services: tuple[str, ...] = (),
+    services: tuple[str, ...],
 ) -> None:
     """Grant roles on your current project.
 
@@ -221,7 +213,7 @@ def show(cloud: Cloud, grant_id: str, output: str) -> None:
 @_filter_options
 @click.option("--yes", is_flag=True, help="Revoke what a search finds without asking.")
 @with_cloud
-def delete(cloud: Cloud, grant_id: str | None, yes: bool = False, **filters: Any) -> None:
+def delete(cloud: Cloud, grant_id: str | None, yes: bool, **filters: Any) -> None:
     """Revoke a grant, or all grants that match the options.
 
     A search shows its matches and asks first. It is refused unless you can see every grant that could match. After a
@@ -248,7 +240,7 @@ def _delete_matches(cloud: Cloud, query: JsonObject, *, is_confirmed: bool) -> N
         grantor = item.get("grantor_name") or item["grantor_user_id"]
         grantee = item.get("grantee_name") or _grantee(item["grantee"], {}, str)
         project = item.get("project_name") or item["target"]["project_id"]
-        click.echo(printable(f"{item['id']}: from {grantor} to {grantee} on project {project}"), err=True)
+        print_stderr(f"{item['id']}: from {grantor} to {grantee} on project {project}")
     click.echo(f"grants that match: {len(grants)}", err=True)
 
     if grants and not is_confirmed:

@@ -53,7 +53,6 @@ def seconds(_context: click.Context, option: click.Parameter, text: str | None) 
 
 
 def given(values: Mapping[str, Any]) -> JsonObject:
-    """Drop the options that were not given."""
     return {name: value for name, value in values.items() if value not in (None, ())}
 
 

@@ -23,12 +23,5 @@ def command() -> None:
     """
 
 
-command.add_command(audit.command)
-command.add_command(credentials.command)
-command.add_command(explain_login.command)
-command.add_command(import_.command)
-command.add_command(import_projects.command)
-command.add_command(manage.command)
-command.add_command(offboard.command)
-command.add_command(review.command)
-command.add_command(saml_metadata.command)
+for module in (audit, credentials, explain_login, import_, import_projects, manage, offboard, review, saml_metadata):
+    command.add_command(module.command)

@@ -9,13 +9,12 @@ import click
 
 from moorage.cli import completers
 from moorage.cli.options import Output, fail_on_option, os_cloud_option, output_option
-from moorage.cli.output import print_report
+from moorage.cli.output import print_report, print_stderr
 from moorage.core.errors import MoorageError
-from moorage.core.printable import printable
+from moorage.core.meta import Key
 
 if TYPE_CHECKING:
     from moorage.app.export.current.deployment import Deployment
-    from moorage.core.meta import Key
     from moorage.keystone.access.api import Api
     from moorage.keystone.audit.directories import Directories
     from moorage.keystone.audit.snapshot import Snapshot
@@ -76,12 +75,12 @@ def command(
     namespace: str,
     quiet: bool,
     output: Output,
-    directories: Directories = "reachable",
-    domain_files: tuple[str, ...] = (),
-    current: tuple[Path, ...] = (),
-    keystone_version: str | None = None,
-    deployed_by: str | None = None,
-    no_trusts: bool = False,
+    directories: Directories,
+    domain_files: tuple[str, ...],
+    current: tuple[Path, ...],
+    keystone_version: str | None,
+    deployed_by: str | None,
+    no_trusts: bool,
 ) -> None:
     """Find dangerous, broken and stale settings in any Keystone.
 
@@ -95,7 +94,6 @@ def command(
     from moorage.app.keystone.audit_files import default_directory, domain_sources, keystone_conf
     from moorage.app.keystone.import_backends import check_names
     from moorage.app.keystone.import_sources import domain_configs, read_sources
-    from moorage.core.meta import Key
     from moorage.keystone.access.api import Api
     from moorage.keystone.audit.checks import find_faults, find_verdicts
     from moorage.keystone.audit.checks.advisories import check_version
@@ -107,7 +105,7 @@ def command(
     check_names({"--keystone": keystone, "--namespace": namespace})
     if keystone_version is not None:
         check_version(keystone_version)
-    progress = (lambda _line: None) if quiet else _note
+    progress = (lambda _line: None) if quiet else print_stderr
 
     deployment = read_deployment(current)
     conf = keystone_conf(deployment)
@@ -117,7 +115,7 @@ def command(
     deployment.domain_files |= {source.domain: source for source in named if source.domain}
     configs = domain_configs([*named, *domain_sources(deployment)]) | default_directory(conf)
     for line in skipped:
-        _note(line)
+        print_stderr(line)
 
     with open_cloud(os_cloud, _TIMEOUT) as region:
         api = Api(region)
@@ -163,12 +161,8 @@ def _write_manifests(
 
     files, notes, documents = build_manifests(api, snapshot, key, current, deployed_by)
     for line in (*(f"wrote {path}" for path in create_files(folder, files)), *notes):
-        _note(line)
+        print_stderr(line)
 
     for url, document in documents.items():
         if warning := save_document(folder, url, json.dumps(document).encode()):
-            _note(warning)
-
-
-def _note(line: str) -> None:
-    click.echo(printable(line), err=True)
+            print_stderr(warning)

@@ -9,7 +9,12 @@ import click
 from moorage.app.connection.cluster import Target
 from moorage.cli import completers
 from moorage.cli.manifest_input import filename_option, read_manifests
-from moorage.cli.options import Output, context_option, kubeconfig_option, namespace_option, output_option
+from moorage.cli.options import (
+    Output,
+    namespace_option,
+    output_option,
+    target_options,
+)
 from moorage.cli.output import print_json, print_prose
 from moorage.cli.state import state_option
 from moorage.core.errors import InputError
@@ -45,8 +50,7 @@ _EXIT_CODES: Final = {"passed": 0, "failed": 1, "unknown": 3}
 @state_option
 @namespace_option
 @output_option
-@kubeconfig_option
-@context_option
+@target_options
 def command(
     user: str | None,
     backend: str | None,
@@ -56,10 +60,8 @@ def command(
     user_cloud: str | None,
     filenames: tuple[str, ...],
     state: Path | None,
-    namespace: str | None,
     output: Output,
-    kubeconfig: str | None,
-    context: str | None,
+    target: Target,
 ) -> None:
     """Find out why a user cannot log in.
 
@@ -80,7 +82,7 @@ def command(
             check_name(argument, value)
     if state and not filenames:
         raise click.UsageError("--state needs the manifests; add -f PATH")
-    if filenames and (kubeconfig or context):
+    if filenames and (target.kubeconfig or target.context):
         raise click.UsageError("-f cannot be combined with --kubeconfig or --context")
     if os_cloud and user_cloud and not filenames:
         raise click.UsageError("--os-cloud with --user-cloud needs the manifests; add -f PATH")
@@ -89,9 +91,9 @@ def command(
     if claims and cloud:
         raise InputError("--claims", f"cannot be combined with {cloud_option}", "Give one of them")
 
-    source: Source = ClusterSource(Target(kubeconfig, context, namespace))
+    source: Source = ClusterSource(target)
     if filenames:
-        source = _manifest_source(filenames, state, os_cloud, namespace or "default")
+        source = _manifest_source(filenames, state, os_cloud, target.namespace or "default")
 
     is_sign_on = user is None or bool(claims or cloud)
     found = source.backend(backend, prefer_ldap=not is_sign_on)

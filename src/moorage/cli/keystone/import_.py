@@ -5,6 +5,7 @@ from pathlib import Path
 import click
 
 from moorage.cli import completers
+from moorage.cli.output import print_stderr
 from moorage.core.printable import printable
 
 
@@ -56,8 +57,8 @@ def command(
     type_: str | None,
     issuer: str | None,
     client_id: str | None,
-    literal: bool = False,
-    current: tuple[Path, ...] = (),
+    literal: bool,
+    current: tuple[Path, ...],
 ) -> None:
     """Convert domain files and mappings into manifests.
 
@@ -74,12 +75,12 @@ def command(
     provider = Provider(type_, issuer, client_id)
     options = ImportOptions(keystone, namespace, name, domain, provider, external, literal, read_deployment(current))
     for note in sorted(options.current.unread):
-        click.echo(printable(str(note)), err=True)
+        print_stderr(str(note))
 
     skipped: list[str] = []
     results = import_files(files, options, skipped)
     for line in skipped:
-        click.echo(printable(line), err=True)
+        print_stderr(line)
     if out == "-":
         click.echo("---\n".join(files_of(results).values()), nl=False)
     else:
@@ -92,5 +93,5 @@ def command(
             ("fill in", to_fill_in(result)),
         ):
             for line in lines:
-                click.echo(printable(f"{file}: {label}: {line}"), err=True)
+                print_stderr(f"{file}: {label}: {line}")
     raise click.exceptions.Exit(1 if any(result.left_out for result in results.values()) else 0)

@@ -7,6 +7,7 @@ import click
 from moorage.cli.loading import long_imports
 from moorage.cli.manifest_input import filename_option
 from moorage.cli.options import os_cloud_option
+from moorage.cli.output import print_stderr
 from moorage.core.printable import printable
 
 
@@ -56,5 +57,5 @@ def command(
     for path in create_files(out, files):
         click.echo(printable(f"wrote {path}"))
     for line in lines:
-        click.echo(printable(line), err=True)
+        print_stderr(line)
     raise click.exceptions.Exit(3 if found.unread else 0)

@@ -2,9 +2,8 @@
 
 import click
 
-from moorage.cli.confirmation import confirm
 from moorage.cli.options import Output, delegation_endpoint_option, os_cloud_option, output_option
-from moorage.cli.output import print_json, print_warning
+from moorage.cli.output import confirm, print_json, print_warning
 
 
 @click.command("offboard", short_help="List and revoke all access of one user of any Keystone.")
