@@ -14,7 +14,7 @@ import pytest
 from tests.waiting import until
 
 from moorage.apiserver.server import Server
-from moorage.app.machine.local_connection import local_connection
+from moorage.app.machine.run import local_connection
 from moorage.core.errors import StorageError
 from moorage.core.meta import Key
 from moorage.kube.client import Client

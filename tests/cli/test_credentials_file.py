@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorage.app.keystone.credentials_file import save_credentials
+from moorage.app.keystone.credentials import save_credentials
 from moorage.core.errors import InputError
 
 ENTRY = "clouds:\n  moorage: {}\n"

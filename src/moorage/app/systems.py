@@ -41,5 +41,4 @@ def admissions_of(kinds: Collection[str]) -> tuple[Admission, ...]:
 
 
 def reasons_of(kind: str) -> Mapping[str, Collection[str]]:
-    """The possible reasons of each of a kind's conditions."""
     return next(system.reasons(kind) for system in SYSTEMS if kind in system.folders)

@@ -44,7 +44,7 @@ def command(selection: Selection, revision: str | None, dry_run: bool, state: Pa
 
     Example:  moorage force-rollout KeystoneIdentityBackend/corp -n openstack --dry-run
     """
-    from moorage.app.resources.held import held_change
+    from moorage.app.resources.status import held_change
     from moorage.app.resources.triggers import annotate
 
     remaining: list[str] = []

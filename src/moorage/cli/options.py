@@ -142,7 +142,6 @@ def wait_seconds(timeout: str, *, wait: bool) -> float:
 
 
 def allowed_networks(text: str) -> tuple[Network, ...]:
-    """Parse the value of `allowed_networks_option`."""
     from moorage.core.addresses import UnusableNetwork, parse_networks
 
     try:

@@ -8,11 +8,14 @@ import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from copy import deepcopy
+from functools import cache
 from pathlib import Path
 from typing import Any, Final
+from urllib.parse import urlsplit
 
 from keystoneauth1 import exceptions
 from keystoneauth1.loading import Opt
+from keystoneauth1.session import Session
 from openstack.config import OpenStackConfig
 from openstack.config.cloud_region import CloudRegion
 from openstack.exceptions import ConfigException
@@ -25,7 +28,6 @@ from moorage.files import MEDIUM_FILE, check_size, read_failure
 
 from . import clouds_file
 from .cloud_errors import translate
-from .session_proxies import remember_proxies
 from .session_tls import use_tls_policy
 
 _GENERAL_SETTINGS: Final = (
@@ -253,3 +255,21 @@ def _file_fault(path: Path) -> str:
     except OSError as error:
         return read_failure(error)
     return "the file is empty" if path.is_file() and not path.stat().st_size else ""
+
+
+def remember_proxies(session: Session) -> None:
+    """Make a session reuse what the environment says about each server, which saves a third of a request's CPU time."""
+    merge = session.session.merge_environment_settings
+
+    @cache
+    def of_server(origin: str, *options: Any) -> Any:
+        return merge(origin, {}, *options)
+
+    def settings(url: str, proxies: dict[str, str], *options: Any) -> Any:
+        if proxies:
+            return merge(url, proxies, *options)
+
+        address = urlsplit(url)
+        return of_server(f"{address.scheme}://{address.netloc}", *options)
+
+    session.session.merge_environment_settings = settings  # type: ignore[method-assign, assignment]

@@ -87,7 +87,7 @@ def failed_since(job: JsonObject) -> datetime | None:
     """Return the time at which a Job finally failed, if its status has one."""
     for condition in job["status"].get("conditions") or ():
         if condition["type"] == "Failed" and condition.get("lastTransitionTime"):
-            return datetime.fromisoformat(condition["lastTransitionTime"].replace("Z", "+00:00"))
+            return datetime.fromisoformat(condition["lastTransitionTime"])
     return None
 
 

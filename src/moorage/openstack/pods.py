@@ -23,7 +23,6 @@ SECURITY_CONTEXT: Final = {
     "readOnlyRootFilesystem": True,
     "capabilities": {"drop": ["ALL"]},
 }
-REQUIRED: Final = placement.REQUIRED
 SECRET_MODE: Final = 0o400
 _DEFAULT_RESOURCES: Final = {
     "requests": {"cpu": "100m", "memory": "256Mi"},

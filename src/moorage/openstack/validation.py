@@ -17,7 +17,7 @@ from moorage.core.redaction import quotable
 from moorage.core.urls import url_fault
 from moorage.schema.fielderror import FieldError, duplicate, forbidden, invalid, not_supported, required
 
-from .pods import REQUIRED
+from .placement import PREFERRED, REQUIRED
 from .pods import resources as effective_resources
 from .profile import ServiceProfile
 from .types import (
@@ -37,7 +37,6 @@ from .types import (
 )
 from .uwsgi import memory_mib
 
-_PREFERRED: Final = "preferredDuringSchedulingIgnoredDuringExecution"
 _CONTROL: Final = "must not contain newline, carriage-return or other control characters"
 
 
@@ -144,8 +143,8 @@ def check_placement(path: str, settings: Deployment | Jobs) -> Iterator[FieldErr
     for kind, rules in (settings.affinity.to_wire() if settings.affinity else {}).items():
         for name, terms in rules.items():
             where = f"{path}.affinity.{kind}"
-            if name not in (REQUIRED, _PREFERRED):
-                yield not_supported(where, name, (_PREFERRED, REQUIRED))
+            if name not in (REQUIRED, PREFERRED):
+                yield not_supported(where, name, (PREFERRED, REQUIRED))
             elif (kind, name) == ("nodeAffinity", REQUIRED):
                 if not isinstance(terms, dict) or not terms.get("nodeSelectorTerms"):
                     yield required(f"{where}.{name}.nodeSelectorTerms", "list at least one term")

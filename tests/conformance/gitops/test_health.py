@@ -18,7 +18,7 @@ from moorage.app.resources.status import state_of
 from moorage.app.systems import KINDS, reasons_of
 from moorage.core.meta import Key
 from moorage.core.pause import PAUSE
-from moorage.keystone.service.backends.backend_fault import LASTING_REASONS
+from moorage.keystone.service.report import LASTING_REASONS
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import DEPLOYMENTS

@@ -9,7 +9,8 @@ from tests.keystone.plan import clouds
 from tests.real.cloud_in_use import ENDPOINTS, ISSUER, cloud_in_use
 from tests.real.existing_cloud import CLOUD
 
-from moorage.keystone.types.backend import ADOPT, FORCE_ROLLOUT
+from moorage.core.edits import FORCE_ROLLOUT
+from moorage.keystone.types.backend import ADOPT
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
 OPTIONS = f"-f cloud.yaml --os-cloud {CLOUD} --state state.json"

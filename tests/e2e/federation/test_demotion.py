@@ -15,7 +15,7 @@ from tests.real import glance
 from tests.real.existing_cloud import CLOUD
 
 from moorage.apiserver.patch import merge_patch
-from moorage.keystone.types.backend import FORCE_ROLLOUT
+from moorage.core.edits import FORCE_ROLLOUT
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(600)]
 ADMIN = {"admin", "manager", "member", "reader"}

@@ -18,8 +18,9 @@ from tests.keystone.external.in_use import (
 from tests.keystone.external.stub_cloud import BIND_PASSWORD
 
 from moorage.app.resources.deletion_effects import effects
+from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.meta import Key
-from moorage.keystone.types.backend import ADOPT, ADOPT_CONFIG, FORCE_ROLLOUT
+from moorage.keystone.types.backend import ADOPT, ADOPT_CONFIG
 
 HOLDS = {"LDAP": "ConfigProjected", "OIDC": "FederationObjectsReady"}
 

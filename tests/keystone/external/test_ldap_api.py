@@ -8,8 +8,9 @@ from tests.keystone.external.harness import PROBE_AT
 from tests.keystone.external.stub_cloud import BIND_PASSWORD, UNREACHABLE_URL, USER
 
 from moorage.app.resources.deletion_effects import effects
+from moorage.core.edits import FORCE_ROLLOUT
 from moorage.keystone.backend.clients.ldap.result import Impact, ProbeResult
-from moorage.keystone.types.backend import ADOPT_CONFIG, FORCE_ROLLOUT
+from moorage.keystone.types.backend import ADOPT_CONFIG
 
 ADOPT = {"mode": "Adopt"}
 FOREIGN = {"identity": {"driver": "ldap"}, "ldap": {"url": "ldap://old.test", "password": BIND_PASSWORD}}

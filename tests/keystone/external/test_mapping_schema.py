@@ -5,8 +5,8 @@ from tests.keystone.external.harness import BACKENDS, NAMESPACE
 from tests.keystone.external.in_use import NARROWER, objects, remove, rules
 from tests.keystone.external.mappings import PROJECT, adopt_with, edit, in_effect, with_project
 
+from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.meta import Key
-from moorage.keystone.types.backend import FORCE_ROLLOUT
 
 OWN = "corp-moorage-mapping"
 

@@ -7,7 +7,7 @@ from tests.crashpoints import Fence, Killed
 from tests.keystone.external.in_use import LOGIN_PAGE, adopt, objects, populate, remove, rules
 from tests.keystone.external.mappings import PROJECT, adopt_with, edit, in_effect, with_project
 
-from moorage.keystone.types.backend import FORCE_ROLLOUT
+from moorage.core.edits import FORCE_ROLLOUT
 
 pytestmark = pytest.mark.slow
 NARROWER = with_project(PROJECT, {"type": "OIDC-ou", "anyOneOf": ["narrow"]})

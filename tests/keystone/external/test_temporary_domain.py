@@ -3,9 +3,9 @@
 import pytest
 from tests.keystone.external.stub_cloud import USER
 
+from moorage.core.edits import FORCE_ROLLOUT
 from moorage.keystone.backend.clients.ldap.probe import PENDING
 from moorage.keystone.backend.clients.ldap.result import ProbeResult
-from moorage.keystone.types.backend import FORCE_ROLLOUT
 
 GOOD = "ldap://directory.test"
 SILENT = "ldap://silent.test"

@@ -10,7 +10,7 @@ from tests.keystone.plan import clouds
 from tests.keystone.plan.drift import change_by_hand
 
 from moorage.apiserver.patch import merge_patch
-from moorage.app.resources.held import held_change
+from moorage.app.resources.status import held_change
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.errors import RefusedError
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorage.app.resources.held import held_change
+from moorage.app.resources.status import held_change
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.kube.resources import DEPLOYMENTS
 from moorage.pocketid.instance.workload import ldap, pods

@@ -15,7 +15,6 @@ _UNKNOWN: Final = "unknown"
 
 
 async def running_operator(client: Client) -> str | None:
-    """Return the operator's version, or None if no operator is running."""
     server = await client.raw("GET", "/version", expect="gitVersion")
     _, is_machine, version = str(server["gitVersion"]).partition("+moorage")
     if is_machine:  # one process runs the API server and the operator

@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import errno
 import signal
+import ssl
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -16,16 +17,10 @@ from moorage import cinder, keystone
 from moorage.apiserver.server import Server
 from moorage.app.backup.restored_copy import WaitingPods, pause_if_restored, restored_resources
 from moorage.app.backup.unfinished import refuse_unfinished_restore
-from moorage.app.machine.address_claim import claim_addresses
-from moorage.app.machine.data_lock import lock_data
-from moorage.app.machine.local_connection import local_connection
+from moorage.app.machine.data_lock import data_flag, lock_data
 from moorage.app.machine.recovery import await_working, expected_resources
-from moorage.app.machine.remembered_options import (
-    OptionValues,
-    earlier_options,
-    remember_options,
-)
-from moorage.app.machine.state import State, in_state
+from moorage.app.machine.remembered_options import OptionValues, earlier_options, remember_options
+from moorage.app.machine.state import State, in_state, other_machines
 from moorage.app.machine.systemd import notify_ready
 from moorage.app.systems import ADMISSIONS, CONTROLLERS, KINDS
 from moorage.cinder.backend import controller as cinder_backends
@@ -34,10 +29,15 @@ from moorage.core.addresses import Network
 from moorage.core.errors import ExternalError, InputError, StorageError
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
+from moorage.core.secret import SecretText
 from moorage.kube import resources
 from moorage.kube.client import Client
+from moorage.kube.config import Connection
+from moorage.kube.credentials import Credential
+from moorage.kube.tls import Tls
 from moorage.node.images.recipe import load
 from moorage.node.images.store import Recipe
+from moorage.node.network.addresses import SERVICES, AddressesExhausted, Pool, claim
 from moorage.node.network.publish import Publication
 from moorage.node.node import Node
 from moorage.node.options import NodeOptions
@@ -69,6 +69,8 @@ _RESTORED = (
     "restored resources that write to outside systems are paused; `moorage status -A` lists them. Unless this is a"
     " rehearsal, apply your current manifests and run `moorage resume --restored -f FOLDER`"
 )
+
+_SERVICE_BLOCK = Path("node", "services")
 
 
 @dataclass(frozen=True, slots=True)
@@ -190,7 +192,7 @@ class _Handler:
 @contextlib.asynccontextmanager
 async def _server(options: UpOptions, kubeconfig: Path, handlers: _Handlers) -> AsyncIterator[Server]:
     paths = [path for admission in ADMISSIONS for path in (admission.mutate_path, admission.validate_path)]
-    addresses = claim_addresses(options.data)
+    addresses = _claim_addresses(options.data)
     server = Server(
         options.data,
         port=options.port,
@@ -320,3 +322,52 @@ def _raise_first(ended: Sequence[asyncio.Task[object]]) -> None:
     for task in ended:
         if not task.cancelled() and (error := task.exception()) is not None:
             raise error
+
+
+def _claim_addresses(data: Path) -> Pool:
+    """Claim the data directory's block of Service addresses. If another machine has it, name that in the error.
+
+    A copy or a backup of a data directory has the same block as its original, which may have been moved aside.
+    """
+    try:
+        return claim(SERVICES, data / _SERVICE_BLOCK, keep=True)
+    except AddressesExhausted as error:
+        for pid, folder in other_machines():
+            if _has_same_block(data, folder):
+                why = f"claimed by the machine in process {pid}, whose data is now in {folder}"
+                fix = f"Stop it with `moorage down {data_flag(folder)}`, and then repeat this command"
+                raise AddressesExhausted(error.what, why, fix) from None
+        raise
+
+
+def _has_same_block(data: Path, other: Path) -> bool:
+    with contextlib.suppress(OSError):
+        return (data / _SERVICE_BLOCK).read_bytes() == (other / _SERVICE_BLOCK).read_bytes()
+    return False
+
+
+def local_connection(server: Server) -> Connection:
+    """Connect as the administrator. Unlike a loaded kubeconfig, this connection follows certificate renewals."""
+    return Connection(server.url, _CurrentAuthority(server=server), _CurrentAdmin(server))
+
+
+@dataclass(frozen=True, slots=True)
+class _CurrentAdmin:
+    server: Server
+
+    async def current(self) -> Credential:
+        admin = self.server.pki.admin
+        return Credential(certificate=admin.certificate, key=admin.key)
+
+    def refused(self) -> bool:
+        return False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _CurrentAuthority(Tls):
+    """The client builds a new context for each new client certificate, which is long before an old CA expires."""
+
+    server: Server
+
+    def context(self, certificate: str = "", key: SecretText | None = None) -> ssl.SSLContext:
+        return Tls(authorities=self.server.pki.authority.certificate).context(certificate, key)

@@ -34,7 +34,7 @@ def lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool = False,
     if not upgrade:
         return _lint_files(paths, old, prune=prune, upgrade=False)
 
-    from .config_files import split_paths, upgrade_findings
+    from .upgrade import split_paths, upgrade_findings
 
     manifest_paths, configs = split_paths(paths)
     result = _lint_files(manifest_paths, old, prune=prune, upgrade=True)

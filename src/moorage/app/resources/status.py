@@ -9,9 +9,9 @@ import click
 from moorage.app.connection.kind_names import KIND_NAMES
 from moorage.core import conditions
 from moorage.core.edits import CHANGE_HELD_BACK, HeldChange, held_change_of
-from moorage.core.errors import InputError
+from moorage.core.errors import InputError, RefusedError, TransportError
 from moorage.core.health import Health, health_of
-from moorage.core.meta import JsonObject, key_of, status_of
+from moorage.core.meta import JsonObject, Key, key_of, status_of
 from moorage.core.pause import PAUSED
 from moorage.core.pending_edits import pending_notice, without_notice
 
@@ -246,7 +246,6 @@ async def states(client: Client, namespace: str) -> list[State]:
 
 async def nothing_declared(client: Client, namespace: str) -> str:
     """Return a hint for an empty namespace, or raise InputError if it does not exist."""
-    from moorage.core.meta import Key
     from moorage.kube.errors import Forbidden, NotFound
     from moorage.kube.resources import NAMESPACES
 
@@ -268,8 +267,6 @@ async def nothing_declared(client: Client, namespace: str) -> str:
 
 async def idle_since(client: Client) -> str:
     """Return when the operator last renewed its Lease, if that was long ago. Otherwise, or if unknown, return ""."""
-    from moorage.core.errors import TransportError
-    from moorage.core.meta import Key
     from moorage.kube.resources import LEASES
 
     try:
@@ -277,3 +274,19 @@ async def idle_since(client: Client) -> str:
     except TransportError, KeyError:  # one-machine mode has no Lease, and most users may not read it
         return ""
     return str(renewed) if datetime.now(UTC) - datetime.fromisoformat(renewed) > _LEASE_TIMEOUT else ""
+
+
+def held_change(obj: JsonObject) -> HeldChange:
+    """Return the change that is held back now and can be forced, or raise RefusedError."""
+    subject = f"{obj['kind']} {key_of(obj)}"
+    status = status_of(obj)
+    if status.get("observedGeneration", 0) < obj["metadata"].get("generation", 0):
+        raise RefusedError(subject, "its latest change has not been reconciled yet", "Try again in a moment")
+
+    held = held_change_of(obj)
+    if held is None:
+        raise RefusedError(subject, "no change is held back", "Apply the change first, and read its outcome")
+    if not held.revision:
+        why = f"this change cannot be forced: {held.message}"
+        raise RefusedError(subject, why, "Fix the cause, or revert the edit")
+    return held

@@ -72,7 +72,7 @@ def starter_file(
     """Return a file name and the manifests, or raise InputError. A backend attaches to its service in `folder`."""
     destination = destination_of(kind, name, namespace, folder)
     if destination.starter in _PRODUCTS:
-        from .directory.examples import example_manifests  # loads the Keystone controllers
+        from .directory.manifest import example_manifests  # loads the Keystone controllers
 
         return destination.file_name, example_manifests(destination)
 

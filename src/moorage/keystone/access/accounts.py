@@ -7,7 +7,6 @@ from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
-from moorage.keystone import multi_factor
 
 _LOCAL_ID: Final = re.compile(r"[0-9a-f]{32}")
 
@@ -69,7 +68,7 @@ def account_of(user: JsonObject) -> Account:
         name=user.get("name") or "",
         domain_id=user.get("domain_id") or "",
         enabled=bool(user.get("enabled", True)),
-        mfa_rules=multi_factor.rules_in_effect(user),
+        mfa_rules=rules_in_effect(user),
         email=str(user.get("email") or ""),
     )
 
@@ -78,3 +77,14 @@ def _source(user: JsonObject) -> Source:
     if user.get("federated"):
         return Source.FEDERATED
     return Source.LOCAL if is_local_id(user["id"]) else Source.DIRECTORY
+
+
+def rules_in_effect(user: JsonObject) -> tuple[tuple[str, ...], ...]:
+    """Return the multi-factor rules that apply to a user.
+
+    A login must use all methods of one rule, if there is any.
+    """
+    options = user.get("options") or {}
+    if not options.get("multi_factor_auth_enabled", True):
+        return ()
+    return tuple(map(tuple, options.get("multi_factor_auth_rules") or ()))

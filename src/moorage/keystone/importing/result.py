@@ -31,7 +31,6 @@ class Imported:
     """Discovery documents that an export needs, by URL."""
 
     def add_secret(self, suffix: str, values: dict[str, str]) -> JsonObject:
-        """Add a Secret, and return a reference to it."""
         name = f"{self.key.name}-{suffix}"
         metadata = {"name": name, "namespace": self.key.namespace}
         self.secrets.append({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": values})

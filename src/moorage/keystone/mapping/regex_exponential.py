@@ -94,7 +94,6 @@ def graph(pattern: str) -> Graph | None:
 
 
 def _is_anchored(tree: Any, flags: int) -> bool:
-    """Whether the regex is anchored at the start."""
     for op, arg in tree:
         if str(op) == "AT":
             return str(arg) == "AT_BEGINNING_STRING" or (str(arg) == "AT_BEGINNING" and not flags & re.MULTILINE)

@@ -8,8 +8,10 @@ from typing import Final
 
 from moorage.core.conditions import Condition, false, find, true
 from moorage.core.edits import CHANGE_HELD_BACK
+from moorage.core.health import Verdict
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Failed, Outcome
+from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.service import MAX_CAUSE_LENGTH, MAX_SKIPPED
 from moorage.openstack import policy
 from moorage.openstack.adoption.decide import REASON as EXISTING_DATABASE
@@ -21,7 +23,6 @@ from moorage.runtime.failures.pod_failures import SERVING
 from moorage.runtime.pipeline import ready_condition, rule_conditions
 from moorage.runtime.spec import Event, Report
 
-from .backends.backend_fault import backend_fault
 from .config.catalogue import unknown_options
 from .connections.cache_replicas import NOT_SHARED
 from .decide import GROUPS, MAX_LISTED
@@ -103,6 +104,9 @@ _STEPS: Final = {
     "PasswordRotation": "PasswordRotationReady", "Retention": "SecretsReady", **features.CONDITIONS,
 }  # fmt: skip
 
+LASTING_REASONS: Final = ("ChangeHeldBack", "DefaultDomainRefused", "DomainAlreadyExists", "DomainHasUsers")
+"""The reasons that keep a backend from being projected until a user acts."""
+
 
 def report(state: KeystoneState, outcome: Outcome) -> Report:
     if state.keystone.metadata.deletion_timestamp or state.namespace_terminating:
@@ -160,7 +164,7 @@ def _status(state: KeystoneState) -> JsonObject:
         **({"publishedEndpoint": stored.published_endpoint} if stored.published_endpoint else {}),
         **upgrade_progress.status(state),
         "skippedBackends": _skipped(state) or None,
-        "backendFault": backend_fault(state),
+        "backendFault": _backend_fault(state),
         "adminLogin": state.admin_login.model_dump(by_alias=True) if state.admin_login else None,
     }
 
@@ -208,3 +212,35 @@ def _events(state: KeystoneState, reported: tuple[Condition, ...]) -> Iterator[E
         if item.reason in _WARNED and (old is None or old.reason != item.reason):
             yield Event("Warning", item.reason, item.message)
     yield from state.events
+
+
+def _backend_fault(state: KeystoneState) -> str | None:
+    """Tell a Keystone that waits for a broken backend from one whose backends are still starting.
+
+    A GitOps health check sees one object at a time, so the Keystone's own status must have the difference.
+    """
+    return next((fault[:MAX_CAUSE_LENGTH] for fault in _backend_faults(state)), None)
+
+
+def _backend_faults(state: KeystoneState) -> Iterator[str]:
+    for problem in state.inputs.unparseable:
+        yield f"a backend cannot be parsed: {problem}"
+
+    awaited = {excluded.name for excluded in state.desired.excluded}
+    for item in sorted(state.inputs.backends, key=lambda item: item.name):
+        if item.name in awaited and (reason := _lasting_reason(item.backend)):
+            yield f"backend {item.name} reports {reason}"
+
+
+def _lasting_reason(backend: KeystoneIdentityBackend) -> str | None:
+    status = backend.status
+    if status.observed_generation != backend.metadata.generation:
+        return None  # the edit may be the fix
+
+    if status.health and status.health.verdict == Verdict.FAILING.value:
+        return status.health.reason
+    if status.held_change and status.held_change.revision:
+        return status.held_change.cause
+
+    reasons = (item.reason for item in status.conditions if item.status == "False")
+    return next((reason for reason in reasons if reason in LASTING_REASONS), None)

@@ -38,8 +38,6 @@ RECLAIM: Final = "moorage.internal/reclaim-from"
 """Set this annotation to the UID of a lost backend to take over its objects in Keystone."""
 ROLLOVER: Final = "moorage.internal/saml-sp-rollover"
 """Annotation of a SAML backend. `stage` publishes the next key pair, `switch` activates it, and removal discards it."""
-FORCE_ROLLOUT: Final = edits.FORCE_ROLLOUT
-"""The revision of a held change rolls that change out. "true" skips every probe, but forces only one change of IDs."""
 CHANGE_HELD_BACK: Final = edits.CHANGE_HELD_BACK
 STAGE: Final = "stage"
 SWITCH: Final = "switch"

@@ -81,7 +81,6 @@ class Directory:
         await self._caller.call("DELETE", _config_path(domain))
 
     async def users(self, domain: str, name: str) -> list[User]:
-        """Return the users with this name."""
         return _users(await self._caller.call("GET", "/users", params=[("domain_id", domain), ("name", name)]))
 
     async def sample(self, domain: str, *, prefix: str = "", only_enabled: bool = False) -> list[User]:
@@ -103,14 +102,9 @@ class Directory:
         """List a group's members. Keystone searches the directory once for each member."""
         return _users(await self._caller.call("GET", f"/groups/{quoted(group)}/users"))
 
-    async def is_member(self, user: str, group: str) -> bool:
-        return any(item.get("id") == group for item in await self._groups_of(user))
-
     async def group_names(self, user: str) -> list[str]:
-        return [str(item.get("name")) for item in await self._groups_of(user)]
-
-    async def _groups_of(self, user: str) -> list[JsonObject]:
-        return await self._caller.pages(f"/users/{quoted(user)}/groups", "groups", {})
+        groups = await self._caller.pages(f"/users/{quoted(user)}/groups", "groups", {})
+        return [str(item.get("name")) for item in groups]
 
 
 def _users(response: JsonObject) -> list[User]:

@@ -5,7 +5,8 @@ from tests.keystone.backend.harness import BACKENDS, KEY, backend, conditions, h
 from tests.keystone.backend.waiting import settle
 
 from moorage.apiserver.patch import merge_patch
-from moorage.keystone.types.backend import FORCE_ROLLOUT, RECLAIM
+from moorage.core.edits import FORCE_ROLLOUT
+from moorage.keystone.types.backend import RECLAIM
 
 pytestmark = pytest.mark.slow
 LDAP = backend(KEY.name, "corp")

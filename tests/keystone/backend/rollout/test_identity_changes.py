@@ -7,12 +7,13 @@ from tests.keystone.service import federated, given
 from tests.keystone.service.harness import api_server, keystone_harness
 
 from moorage.apiserver.patch import merge_patch
-from moorage.app.resources.held import held_change
+from moorage.app.resources.status import held_change
+from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.meta import Key
 from moorage.keystone.backend.admission import _edit_warnings
 from moorage.keystone.backend.rollout.identity_gate import gate
 from moorage.keystone.service.config.conf import ConfigInputs, config_files, overridden
-from moorage.keystone.types.backend import FORCE_ROLLOUT, KIND
+from moorage.keystone.types.backend import KIND
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.openstack.kinds import DEPLOYMENT
 from moorage.openstack.oslo import ConfigFault

@@ -3,11 +3,12 @@
 import pytest
 from tests.keystone.external.federated import oidc, saml
 
+from moorage.core.edits import FORCE_ROLLOUT
 from moorage.keystone.backend.delivery.accepted import accepted_backend, record
 from moorage.keystone.backend.rollout.identity_gate import gate
 from moorage.keystone.backend.settings.compare.provider_defaults import default_protections, omitted_settings
 from moorage.keystone.backend.settings.federation.desired import rules_of
-from moorage.keystone.types.backend import FORCE_ROLLOUT, KIND
+from moorage.keystone.types.backend import KIND
 
 ON = {"enabled": True}
 CA = {"caBundleSecretRef": {"name": "ca"}}

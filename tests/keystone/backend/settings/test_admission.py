@@ -13,10 +13,11 @@ from tests.keystone.backend.manifests import VALID, bind_inputs, with_defaults, 
 from tests.keystone.plan import clouds
 
 from moorage.keystone.backend.admission import ADMISSION, default
-from moorage.keystone.backend.render import Fault, Projected, project
+from moorage.keystone.backend.render import Projected, project
 from moorage.keystone.backend.settings.federation.admission import check_provider_name
 from moorage.keystone.backend.settings.ldap.options import KNOWN, WRITABLE
 from moorage.keystone.backend.settings.ldap.variant import OPTIONS, OWNED, TypedOption, denial
+from moorage.keystone.backend.settings.render_inputs import Fault
 from moorage.keystone.types.backend import KIND
 from moorage.schema.fielderror import FieldError
 from moorage.schema.review import Review, Verdict

@@ -14,10 +14,10 @@ from tests.keystone.backend import folders
 from tests.keystone.backend.manifests import bind_inputs, with_field
 
 from moorage.core.invisible import has_invisible
-from moorage.keystone.backend.render import Fault, Projected, project
+from moorage.keystone.backend.render import Projected, project
 from moorage.keystone.backend.settings.ldap.options import KNOWN
 from moorage.keystone.backend.settings.ldap.variant import ca_key, conf_key
-from moorage.keystone.backend.settings.render_inputs import Data, Document, RenderInputs
+from moorage.keystone.backend.settings.render_inputs import Data, Document, Fault, RenderInputs
 from moorage.keystone.key_pair import generate_pair
 from moorage.keystone.types.backend import KIND
 

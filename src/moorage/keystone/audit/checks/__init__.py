@@ -1,8 +1,7 @@
 """Judge a snapshot. A check reports an object as missing only if the snapshot proves it."""
 
-from moorage.keystone.audit.findings import KINDS
+from moorage.keystone.audit.findings import KINDS, CheckVerdict
 from moorage.keystone.audit.snapshot import Snapshot
-from moorage.keystone.audit.verdicts import CheckVerdict
 from moorage.openstack.audit.findings import Finding
 
 from . import access, advisories, domains, federated_users, mappings, options, providers, security_guide

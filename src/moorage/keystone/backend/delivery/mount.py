@@ -5,8 +5,6 @@ from enum import Enum, auto
 
 
 class Delivery(Enum):
-    """How a backend's settings reach Keystone."""
-
     MOUNTED = auto()
     """The pods of a Keystone mount its files."""
     PUBLISHED = auto()

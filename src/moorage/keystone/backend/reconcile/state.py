@@ -167,6 +167,12 @@ class BackendState(ABC):
         suffix = DOMAINS_SUFFIX if self.in_effect.spec.ldap else FEDERATION_SUFFIX
         return "the folder of --out" if self.is_command else f"Secret {self.in_effect.spec.keystone_ref.name}{suffix}"
 
+    @property
+    def why_not_queried(self) -> str:
+        if isinstance(self.lookup, Unknown):
+            return self.lookup.message
+        return self.keystone.api_message if self.keystone else "it does not exist"
+
     def finalizer_hint(self, left: str = "everything as it is in Keystone") -> str:
         if self.is_command:  # a state file cannot be edited
             return "Once that is fixed, run the command again"

@@ -8,8 +8,8 @@ from moorage.core.meta import JsonObject
 from moorage.keystone.backend.delivery.accepted import accepted_backend
 from moorage.keystone.backend.settings import causes
 from moorage.keystone.backend.settings.assignments import assignments_of
+from moorage.keystone.backend.settings.compare.edits import changed_fields
 from moorage.keystone.backend.settings.compare.effects import Effect, of_rules
-from moorage.keystone.backend.settings.compare.fields import changed_fields
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, path_of
 from moorage.keystone.backend.settings.ldap.disabled_accounts import ENABLED_PREFIX
 from moorage.keystone.mapping.rules import keystone_rules, value_entries

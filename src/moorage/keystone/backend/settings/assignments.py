@@ -52,7 +52,6 @@ class Assignment:
 
 
 def place_of(project: str | None, domain: str | None, *, system: bool | None, inherited: bool | None) -> str:
-    """Name the target of an assignment."""
     if system:
         return "the system"
 

@@ -4,7 +4,7 @@ from dataclasses import dataclass, field, replace
 from urllib.parse import quote
 
 from moorage.core.meta import JsonObject
-from moorage.keystone import multi_factor
+from moorage.keystone.access.accounts import rules_in_effect
 from moorage.keystone.login.cloud import first_page, projects_named, read_access, read_assignments
 from moorage.keystone.login.facts import Access, Assignment, Project
 from moorage.keystone.mapping.engine import Mapped
@@ -77,7 +77,7 @@ class AccountReader:
 
     def _meets_multi_factor_rules(self, user: JsonObject) -> bool:
         # The login's only authentication method is its protocol.
-        rules = multi_factor.rules_in_effect(user)
+        rules = rules_in_effect(user)
         return not rules or (self.protocol,) in rules
 
     async def _domain(self, reference: JsonObject | None) -> Domain | None:

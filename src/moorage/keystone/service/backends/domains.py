@@ -9,10 +9,11 @@ from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.core.secret_data import secret_data
-from moorage.keystone.backend.render import Fault, project
+from moorage.keystone.backend.render import project
 from moorage.keystone.backend.settings.ca_bundles import readable, trusted_intermediates
 from moorage.keystone.backend.settings.ldap.trust import trust_conflict, uses_system_cas, uses_tls, verifies_certificate
 from moorage.keystone.backend.settings.ldap.variant import CA_SUFFIX
+from moorage.keystone.backend.settings.render_inputs import Fault
 
 from .attached import AttachedBackend, ExcludedBackend, collisions, ranked
 

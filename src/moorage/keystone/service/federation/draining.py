@@ -50,5 +50,4 @@ def uwsgi_hook(spec: KeystoneSpec, port: int) -> list[str]:
 
 
 def proxy_hook(spec: KeystoneSpec) -> list[str]:
-    """Return the sidecar's hook."""
     return ["sh", "-c", _DRAIN, "drain", str(spec.pods.pre_stop)]

@@ -12,7 +12,7 @@ from moorage.core.health import PROBE_AT, Check, Result, pending
 from moorage.core.meta import JsonObject, status_of, text_at, value_at
 from moorage.http.errors import HttpError
 from moorage.keystone.backend.clients.caches import tokens_of
-from moorage.keystone.backend.clients.keystone.admin_login import password_of, shared_login
+from moorage.keystone.backend.clients.keystone.deployed import password_of, shared_login
 from moorage.keystone.service import metrics
 from moorage.keystone.service.config.conf import declared_options
 from moorage.keystone.service.federation.proxy import HEALTH_CHECK_PATH

@@ -27,10 +27,6 @@ def bad_budget(spec: KeystoneSpec) -> Iterator[FieldError]:
     return check_budget(spec.pod_disruption_budget, spec.replica_range[0])
 
 
-def error_messages(keystone: Keystone) -> list[str]:
-    return [error.message for error in errors(keystone)]
-
-
 def errors(keystone: Keystone) -> list[FieldError]:
     spec = keystone.spec
     found = [*bad_schedules(spec), *validation.check_database(spec.database), *validation.check_gateway(spec.gateway)]

@@ -43,8 +43,6 @@ from .repository import (
     written_at,
 )
 
-__all__ = ["credential_keys", "credential_rotation", "fernet_keys", "rotations", "version_of"]
-
 
 @dataclass(frozen=True, slots=True)
 class _Repository:

@@ -80,7 +80,6 @@ def keys_of(secret: JsonObject) -> dict[str, str]:
 
 
 def primary(keys: Keys) -> int:
-    """Index of the primary key."""
     return max(int(index) for index in keys)
 
 

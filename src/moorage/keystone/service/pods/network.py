@@ -35,7 +35,6 @@ class Serving:
 def network_policy(
     keystone: Keystone, backends: Iterable[AttachedBackend], serving: Serving = Serving()
 ) -> JsonObject | None:
-    """Build the policy, if one is declared."""
     desired = keystone.spec.network_policy
     if desired is None:
         return None

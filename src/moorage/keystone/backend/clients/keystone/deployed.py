@@ -14,10 +14,8 @@ from moorage.keystone.backend.settings.render_inputs import Fault
 from moorage.keystone.types.backend import READY
 from moorage.keystone.types.service import AdminLogin
 from moorage.kube.resources import SECRETS
-from moorage.openstack.identity.client import Identity, Login
+from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.runtime.context import ReconcileContext
-
-from .admin_login import password_of, shared_login
 
 
 def usability(keystone: JsonObject) -> tuple[bool, str]:
@@ -74,3 +72,20 @@ def _password(secret: JsonObject | None, name: str) -> SecretText | Fault:
     if not password:
         return Fault(NO_CREDENTIAL, f"key password of admin Secret {name} is missing or empty")
     return SecretText(password)
+
+
+def shared_login(tokens: Tokens, login: Login, record: AdminLogin) -> Login:
+    """Return the login that controllers share, at the recorded revision and without retries after a rejection.
+
+    Keystone counts failures without a time window, so no backoff is slow enough: a rejected password is never repeated.
+    A recorded rejection is restored in `tokens`, because a restart empties them.
+    """
+    login = replace(login, since=record.revision, retry_rejected=False)
+    if record.rejected:
+        tokens.restore_rejection(login)
+    return login
+
+
+def password_of(secret: JsonObject) -> SecretText:
+    """Read the Secret of the bootstrap Job."""
+    return SecretText(secret_bytes(secret, "password").decode(errors="replace"))

@@ -11,12 +11,12 @@ from ldap3.core import results
 from ldap3.core.exceptions import LDAPException, LDAPInvalidFilterError
 
 from moorage.core.remote_errors import redact
+from moorage.keystone.backend.settings.ldap.disabled_accounts import FLAGS, KNOWS_LOCK
 from moorage.keystone.types.backend import DisabledAccounts
 
-from .detection import detect
 from .limits import limit_advice, list_limit
 from .probe_errors import DEFINITE_RESULTS, referral
-from .products import Product, RootEntry, read_root_entry
+from .products import DISABLED_FLAGS, Product, RootEntry, read_root_entry
 from .result import Impact, ProbeResult
 from .sample import SAMPLE as SAMPLE
 from .sample import likely_enabled
@@ -31,7 +31,7 @@ def search(connection: Connection, target: Target, url: str) -> ProbeResult:
     """Search on a bound connection. `url` is the address to show in failure messages."""
     connection.raise_exceptions = False
     root = read_root_entry(connection)
-    detected = detect(connection, target, root)
+    detected = _disabled_accounts(connection, target, root)
     return replace(_sample(connection, target, url, root, detected), disabled_accounts=detected)
 
 
@@ -206,3 +206,42 @@ def _amount(count: int, noun: str) -> str:
 
 def _hint(kind: str) -> str:
     return f" (check treeDN, filter, objectClass and idAttribute in spec.ldap.{kind})"
+
+
+class _SearchFailed(Exception):
+    pass
+
+
+def _disabled_accounts(connection: Connection, target: Target, root: RootEntry) -> DisabledAccounts | None:
+    """Detect how the directory marks its disabled accounts.
+
+    Return None if the users cannot be searched, because that must not be taken for a directory without a flag.
+    """
+    if flag := DISABLED_FLAGS.get(root.product):
+        return DisabledAccounts(attribute=flag.attribute)
+
+    try:
+        if not _has_user(connection, target, ""):
+            return None
+        attribute = _attribute_in_use(connection, target)
+        can_test_lock = _has_user(connection, target, KNOWS_LOCK)
+    except _SearchFailed, LDAPInvalidFilterError:
+        return None
+    return DisabledAccounts(attribute=attribute, permanent_lock=can_test_lock or None)
+
+
+def _attribute_in_use(connection: Connection, target: Target) -> str | None:
+    """A proxy hides the product, but not its attributes."""
+    any_flag = "".join(f"({name}=*)" for name in FLAGS)
+    if not _has_user(connection, target, f"(|{any_flag})"):
+        return None
+    return next((name for name in FLAGS if _has_user(connection, target, f"({name}=*)")), None)
+
+
+def _has_user(connection: Connection, target: Target, condition: str) -> bool:
+    query = f"(&{target.query_with_locked}{condition})"
+    connection.search(target.base, query, SUBTREE if target.subtree else LEVEL, size_limit=1)
+
+    if connection.result["result"] not in (results.RESULT_SUCCESS, results.RESULT_SIZE_LIMIT_EXCEEDED):
+        raise _SearchFailed
+    return any(item["type"] == "searchResEntry" for item in connection.response or ())

@@ -2,13 +2,19 @@
 
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Waiting
-from moorage.keystone.backend.reconcile.adoption.changes import held_adoption
-from moorage.keystone.backend.reconcile.adoption.decide import SAVING, may_take_over, predates_moorage, waiting_for
+from moorage.keystone.backend.reconcile.adoption.decide import (
+    SAVING,
+    held_adoption,
+    may_take_over,
+    predates_moorage,
+    waiting_for,
+)
 from moorage.keystone.backend.reconcile.adoption.owners import was_adopted
 from moorage.keystone.backend.reconcile.adoption.release import refuse_restore
 from moorage.keystone.backend.reconcile.rule import OBJECT_POLL, RuleResult
 from moorage.keystone.backend.settings import markers
 from moorage.keystone.backend.settings.adoption import on_delete
+from moorage.keystone.backend.settings.compare.effects import are_equivalent
 from moorage.keystone.backend.settings.federation.desired import DesiredObjects, adoption_of, marker
 from moorage.keystone.backend.settings.federation.kept_schema import saved_mapping
 from moorage.keystone.backend.settings.federation.objects import FederationObjects
@@ -129,6 +135,26 @@ def _deleted_by_hand(state: FederationState) -> RuleResult:
         " or delete and recreate this backend, after checking the effects with `moorage delete --dry-run`"
     )
     return Waiting("IdentityProviderNotFound", message, after=OBJECT_POLL)
+
+
+def bypassed_edit(state: FederationState) -> str:
+    """Warn of an edit of the original mapping that logins bypass. Moorage neither undoes nor follows it."""
+    adoption = None if state.deployed_by else state.in_effect.status.adoption
+    if adoption is None or not adoption.original or state.objects is None:
+        return ""
+
+    desired, objects = state.desired_objects, state.objects
+    original = objects.original
+    protocol = objects.protocol(desired.provider, desired.protocol)
+    if original is None or protocol is None or protocol.mapping_id == original.id:
+        return ""
+    if are_equivalent(original.rules, adoption.original.get("rules") or ()):
+        return ""
+
+    return (
+        f"mapping {original.id} was edited after its adoption, but protocol {protocol.id} uses mapping"
+        f" {protocol.mapping_id}, which follows spec.mappings. To affect these logins, make the edit there too"
+    )
 
 
 def provider_is_restored(state: FederationState) -> RuleResult:

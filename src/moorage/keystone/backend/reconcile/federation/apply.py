@@ -153,21 +153,15 @@ def _ignored(plan: ObjectPlan, result: IdentityProvider) -> str:
 
 
 async def _resolve_conflict(state: FederationState, identity: Identity, plan: ObjectPlan, id: str) -> FederationState:
-    desired = state.desired_objects
     objects = _objects(state)
     present = await identity.federation.provider(id)
     if present is not None and isinstance(plan, CreateProvider):
         protocols = {**objects.protocols, id: await identity.federation.protocols(id)}
         return _updated(state, replace(objects.with_provider(present), protocols=protocols))
-    taken_by = await remote_id_owner(state, desired, identity) if desired else ""
-    if taken_by:
+    if taken_by := await remote_id_owner(state, state.desired_objects, identity):
         return _updated(state, replace(objects, taken_by=taken_by))
-    return replace(
-        state,
-        failure=Failure(
-            plan, f"identity provider {id}: Keystone answered 409, but no other provider has the remote id"
-        ),
-    )
+    why = f"identity provider {id}: Keystone answered 409, but no other provider has the remote id"
+    return replace(state, failure=Failure(plan, why))
 
 
 def _provider_event(

@@ -6,7 +6,7 @@ from moorage.core.digest import json_digest
 from moorage.core.edits import Edit
 from moorage.core.meta import JsonObject
 from moorage.core.urls import without_user
-from moorage.keystone.backend.reconcile.adoption.changes import may
+from moorage.keystone.backend.reconcile.adoption.decide import may
 from moorage.keystone.backend.settings.assignments import Assignment
 from moorage.keystone.backend.settings.compare.edits import id_source
 from moorage.keystone.backend.settings.compare.effects import Effect, of_mappings, of_rules

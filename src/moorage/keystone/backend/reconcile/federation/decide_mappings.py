@@ -21,7 +21,7 @@ from moorage.keystone.mapping.rules import grants_project_roles
 from .adoption import provider_is_adopted
 from .applied import covers
 from .mapping_gate import held_rules
-from .ownership import desired_and_observed, ownership_conflict, uses_original
+from .ownership import ownership_conflict, uses_original
 from .plans import CreateGroups, CreateMapping, MappingPlan, UpdateMapping
 from .state import FederationState
 
@@ -72,9 +72,11 @@ def provider_was_created(state: FederationState) -> RuleResult:
 
     It must exist before the mapping, because its description proves who owns the mapping.
     """
-    if (pair := desired_and_observed(state)) is None or pair[0].provider in pair[1].providers:
+    if state.objects is None or state.desired_objects.provider in state.objects.providers:
         return None
-    return Waiting("ApplyingMappings", f"identity provider {pair[0].provider} does not exist yet", keep=True)
+    return Waiting(
+        "ApplyingMappings", f"identity provider {state.desired_objects.provider} does not exist yet", keep=True
+    )
 
 
 def schema_hold_is_recorded(state: FederationState) -> RuleResult:
@@ -90,9 +92,9 @@ def schema_hold_is_recorded(state: FederationState) -> RuleResult:
 
 def mapping_is_current(state: FederationState) -> RuleResult:
     """Create the mapping or update it in place. An edit never deletes it."""
-    if (pair := desired_and_observed(state)) is None or uses_original(state):
+    if state.objects is None or uses_original(state):
         return None
-    desired, objects = pair
+    desired, objects = state.desired_objects, state.objects
     if desired.mapping not in objects.mappings:
         return CreateMapping(desired.mapping, desired.rules, desired.version)
     return None if desired.has_mapping_in(objects) else UpdateMapping(desired.mapping, desired.rules, desired.version)
@@ -100,9 +102,13 @@ def mapping_is_current(state: FederationState) -> RuleResult:
 
 def groups_exist(state: FederationState) -> RuleResult:
     """Create missing groups. Groups are never changed or deleted."""
-    if (pair := desired_and_observed(state)) is None:
+    if state.objects is None:
         return None
-    missing = tuple((group.name, group.description) for group in pair[0].groups if group.name not in state.roles.groups)
+    missing = tuple(
+        (group.name, group.description)
+        for group in state.desired_objects.groups
+        if group.name not in state.roles.groups
+    )
     return CreateGroups(state.domain_id, missing) if missing else None
 
 

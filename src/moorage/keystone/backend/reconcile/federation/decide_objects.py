@@ -30,7 +30,6 @@ from .applied import covers
 from .decide_config import is_projected
 from .decide_mappings import LOGIN_PREREQUISITES, nothing_is_foreign, rules_are_declared
 from .ownership import (
-    desired_and_observed,
     is_declared,
     is_enabled,
     is_owned,
@@ -91,11 +90,11 @@ def remote_id_is_free(state: FederationState) -> RuleResult:
 
     Keystone requires remote IDs to be unique across identity providers.
     """
-    if (pair := desired_and_observed(state)) is None or not pair[1].taken_by:
+    if state.objects is None or not state.objects.taken_by:
         return None
     message = (
-        f"remote id {pair[0].remote_id} is registered with identity provider {pair[1].taken_by}, and must be unique:"
-        " remove it there, or attach to another issuer"
+        f"remote id {state.desired_objects.remote_id} is registered with identity provider {state.objects.taken_by},"
+        " and must be unique: remove it there, or attach to another issuer"
     )
     return Waiting("RemoteIDTaken", message, after=OBJECT_POLL)
 
@@ -109,9 +108,9 @@ def intents_are_recorded(state: FederationState) -> RuleResult:
 
 def provider_exists(state: FederationState) -> RuleResult:
     """Create the provider disabled. During a rename, it gets a placeholder remote ID."""
-    if (pair := desired_and_observed(state)) is None or pair[0].provider in pair[1].providers:
+    if state.objects is None or state.desired_objects.provider in state.objects.providers:
         return None
-    desired = pair[0]
+    desired = state.desired_objects
     remote_ids = tuple(_target_ids(state, desired, ()))
     return CreateProvider(
         IdentityProvider(desired.provider, state.domain_id, False, remote_ids, description=marker(state.in_effect))
@@ -127,10 +126,10 @@ def retained_provider_is_resumed(state: FederationState) -> RuleResult:
 
 def provider_is_current(state: FederationState) -> RuleResult:
     """Repair the description and remote IDs. A previous remote ID stays until the rollout completes."""
-    if (pair := desired_and_observed(state)) is None:
+    if state.objects is None:
         return None
-    desired = pair[0]
-    provider = pair[1].providers[pair[0].provider]
+    desired = state.desired_objects
+    provider = state.objects.providers[state.desired_objects.provider]
     changes: dict[str, Any] = {}
     if provider.description != description_of(state):
         changes["description"] = description_of(state)
@@ -166,9 +165,9 @@ def _target_ids(state: FederationState, desired: DesiredObjects, present: tuple[
 
 def protocol_uses_our_mapping(state: FederationState) -> RuleResult:
     """Repair a protocol that points to another mapping, without waiting for the projection."""
-    if (pair := desired_and_observed(state)) is None:
+    if state.objects is None:
         return None
-    desired, objects = pair
+    desired, objects = state.desired_objects, state.objects
     found = objects.protocol(desired.provider, desired.protocol)
     mapping = protocol_of(state, desired).mapping_id
     if found is None or found.mapping_id == mapping:
@@ -180,10 +179,10 @@ def protocol_uses_our_mapping(state: FederationState) -> RuleResult:
 
 def unused_mapping_is_deleted(state: FederationState) -> RuleResult:
     """Delete the mapping that an edit needed, once the adopted protocol is back on its original one."""
-    if (pair := desired_and_observed(state)) is None or adoption_of(state.in_effect) is None:
+    if state.objects is None or adoption_of(state.in_effect) is None:
         return None
 
-    desired, objects = pair
+    desired, objects = state.desired_objects, state.objects
     provider = objects.providers.get(desired.provider)
     if provider is None or not is_owned(state, provider) or not (state.terminating or uses_original(state)):
         return None
@@ -238,9 +237,9 @@ def protocol_exists(state: FederationState) -> RuleResult:
 
     The protocol has its own remote ID attribute, so it does not depend on keystone.conf.
     """
-    if (pair := desired_and_observed(state)) is None or not is_projected(state):
+    if state.objects is None or not is_projected(state):
         return None
-    desired, objects = pair
+    desired, objects = state.desired_objects, state.objects
     found = objects.protocol(desired.provider, desired.protocol)
     protocol = protocol_of(state, desired)
     if found is None:
@@ -249,17 +248,17 @@ def protocol_exists(state: FederationState) -> RuleResult:
 
 
 def provider_is_enabled(state: FederationState) -> RuleResult:
-    if (pair := desired_and_observed(state)) is None or not is_projected(state) or is_enabled(state):
+    if state.objects is None or not is_projected(state) or is_enabled(state):
         return None
-    return EnableProvider(pair[0].provider)
+    return EnableProvider(state.desired_objects.provider)
 
 
 def earlier_objects_are_deleted(state: FederationState) -> RuleResult:
     """Delete renamed protocols, then the objects of renamed providers."""
-    if (pair := desired_and_observed(state)) is None or not is_projected(state):
+    if state.objects is None or not is_projected(state):
         return None
-    desired = pair[0]
-    for item in pair[1].protocols.get(desired.provider, ()):
+    desired = state.desired_objects
+    for item in state.objects.protocols.get(desired.provider, ()):
         if item.id != desired.protocol and is_declared(state, desired.provider, item):
             return DeleteProtocol(desired.provider, item.id)
     return next((plan for provider in _earlier_names(state) if (plan := teardown(state, provider))), None)

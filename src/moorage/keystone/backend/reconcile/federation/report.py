@@ -11,25 +11,8 @@ from moorage.core.meta import JsonObject
 from moorage.core.outcome import Failed, Outcome, Waiting
 from moorage.core.timestamps import format_timestamp
 from moorage.keystone.backend.reconcile.adoption.owners import owner_conflict
+from moorage.keystone.backend.reconcile.lifecycle import report_parts as parts
 from moorage.keystone.backend.reconcile.lifecycle.health import checks_of
-from moorage.keystone.backend.reconcile.lifecycle.report_parts import (
-    accepted_status,
-    adoption_status,
-    applied_status,
-    approval_status,
-    config_condition,
-    conflict_report,
-    deletion_report,
-    domain_condition,
-    domain_status,
-    events_of,
-    false_condition,
-    first_cause,
-    first_hold,
-    for_generation,
-    ready_condition,
-    role_warnings,
-)
 from moorage.keystone.backend.reconcile.roles.ownership import (
     claims_all_roles,
     held_ownership,
@@ -53,14 +36,13 @@ from moorage.keystone.types.backend import (
 from moorage.runtime.rules import Unknown
 from moorage.runtime.spec import Event, Report
 
-from .adoption import adoption_after
+from .adoption import adoption_after, bypassed_edit
 from .applied import applied_after, released_groups
 from .decide import DOMAIN_RULES, rules_for
 from .decide_config import config_rules
 from .decide_deletion import logins_are_disabled
 from .decide_mappings import nothing_is_foreign
 from .deployed import provider_is_in_domain
-from .hand_edits import bypassed_edit
 from .health import provider_checks
 from .mapping_gate import held_rules
 from .state import FederationState
@@ -70,30 +52,30 @@ _PROOF: Final = "the cloud's web server redirects logins to the provider; it doe
 
 def report(state: FederationState, outcome: Outcome) -> Report:
     if state.terminating:
-        return deletion_report(state, outcome, _deletion_conditions(state), _records(state))
+        return parts.deletion_report(state, outcome, _deletion_conditions(state), _records(state))
     if conflict := owner_conflict(state):
-        return conflict_report(state, FEDERATION_OBJECTS_READY, conflict)
+        return parts.conflict_report(state, FEDERATION_OBJECTS_READY, conflict)
 
     domain_result = evaluate(DOMAIN_RULES, state)
     config_result = evaluate(config_rules(state), state)
-    domain = domain_condition(state, domain_result)
-    config = config_condition(state, config_result, _PROOF, _stale(state))
+    domain = parts.domain_condition(state, domain_result)
+    config = parts.config_condition(state, config_result, _PROOF, _stale(state))
     required = (domain, *_federated(state, domain, domain_result), config)
-    found = for_generation(state, outcome, (*required, ready_condition(state, required)))
+    found = parts.for_generation(state, outcome, (*required, parts.ready_condition(state, required)))
 
     objects = next(item for item in found if item.type == FEDERATION_OBJECTS_READY)
-    status = domain_status(state, domain) | _details(state) | _records(state)
-    status |= ownership_status(state) | projects_status(state, first_cause(required))
+    status = parts.domain_status(state, domain) | _details(state) | _records(state)
+    status |= ownership_status(state) | projects_status(state, parts.first_cause(required))
     if not _awaits_removals(state):
-        status |= accepted_status(state, in_effect=objects.is_true or _has_users(state))
-    status |= approval_status(state, status, approved=state.proposal, fallback=state.fallback)
+        status |= parts.accepted_status(state, in_effect=objects.is_true or _has_users(state))
+    status |= parts.approval_status(state, status, approved=state.proposal, fallback=state.fallback)
 
     # Held rules, schemas and removals come last, because they delay nothing else.
     objects_result = evaluate(rules_for(state).objects, state) if objects.reason == CHANGE_HELD_BACK else None
-    settings = first_hold(domain_result, objects_result, config_result)
+    settings = parts.first_hold(domain_result, objects_result, config_result)
     held = combined((settings, held_rules(state), _held_schema(state), suspected_typo(state), held_ownership(state)))
 
-    events = events_of(state, outcome, found, _group_events(state), _warnings(state))
+    events = parts.events_of(state, outcome, found, _group_events(state), _warnings(state))
     return Report(found, status, events, checks=checks_of(state, provider_checks(state)), held=held)
 
 
@@ -117,8 +99,8 @@ def _records(state: FederationState) -> JsonObject:
 
     `status.applied` stays as it is if Keystone was not queried.
     """
-    applied = applied_status(_applied_record(state, state.objects)) if state.objects else {}
-    return applied | adoption_status(adoption_after(state))
+    applied = parts.applied_status(_applied_record(state, state.objects)) if state.objects else {}
+    return applied | parts.adoption_status(adoption_after(state))
 
 
 def _applied_record(state: FederationState, objects: FederationObjects) -> Applied:
@@ -131,18 +113,15 @@ def _applied_record(state: FederationState, objects: FederationObjects) -> Appli
 
 
 def _group_events(state: FederationState) -> list[Event]:
-    events = [Event("Normal", "FederationGroupReleased", _released(name)) for name in released_groups(state)]
-    return events + role_warnings(state) if state.objects else events
+    note = "is no longer declared; it stays in Keystone, without role assignments of this backend"
+    events = [Event("Normal", "FederationGroupReleased", f"group {name!r} {note}") for name in released_groups(state)]
+    return events + parts.role_warnings(state) if state.objects else events
 
 
 def _warnings(state: FederationState) -> Iterator[tuple[str, str]]:
     yield from (("MappingCaution", caution) for caution in state.details.cautions)
     if warning := bypassed_edit(state):
         yield "MappingEditBypassed", warning
-
-
-def _released(name: str) -> str:
-    return f"group {name!r} is no longer declared; it stays in Keystone, without role assignments of this backend"
 
 
 def _held_schema(state: FederationState) -> HeldChange | None:
@@ -207,7 +186,7 @@ def _condition(state: FederationState, type_: str, rules: Rules[FederationState]
     stored = state.stored(type_)
     if isinstance(result, Waiting | Failed) and result.keep and stored is not None and stored.is_true:
         return stored
-    return false_condition(type_, result)
+    return parts.false_condition(type_, result)
 
 
 def _cautioned(state: FederationState, mappings: Condition) -> Condition:

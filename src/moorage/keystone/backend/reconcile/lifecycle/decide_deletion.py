@@ -171,25 +171,15 @@ def _failed(state: BackendState, why: str) -> Failed:
 
 def _retain_and_finalize(state: BackendState, why: str) -> Finalized:
     """Finish with a warning, retaining the domain and the federation objects."""
-    domain = f"domain {state.domain_name!r} is retained"
-    events = [
-        Event(
-            "Warning",
-            "DomainDeleteFailed" if state.deletes_domain else "DomainRetained",
-            f"{why}; the backend is released and {domain}",
-        )
-    ]
-    left = applied_of(state.in_effect).identity_providers
-    if left:
+    events = []
+    if left := applied_of(state.in_effect).identity_providers:
         names = ", ".join(item.name for item in left)
-        events.insert(
-            0,
-            Event(
-                "Warning",
-                "FederationTeardownFailed",
-                f"{why}; identity provider {names} stays in Keystone with its mapping and protocol",
-            ),
-        )
+        message = f"{why}; identity provider {names} stays in Keystone with its mapping and protocol"
+        events.append(Event("Warning", "FederationTeardownFailed", message))
+
+    reason = "DomainDeleteFailed" if state.deletes_domain else "DomainRetained"
+    message = f"{why}; the backend is released and domain {state.domain_name!r} is retained"
+    events.append(Event("Warning", reason, message))
     if not state.creates_groups and (roles := revoked_on_deletion(state)):
         events.append(Event("Warning", "RoleRetained", f"{why}; not revoked: {join_limited(roles, 5)}"))
     return Finalized(state.events_with(*events, *_left_disabled(state)))

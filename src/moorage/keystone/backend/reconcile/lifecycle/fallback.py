@@ -7,7 +7,7 @@ from moorage.core.outcome import Waiting
 from moorage.keystone.backend.delivery.accepted import accepted_backend
 from moorage.keystone.backend.reconcile.state import BackendState
 from moorage.keystone.backend.settings import causes
-from moorage.keystone.backend.settings.compare.fields import changed_fields
+from moorage.keystone.backend.settings.compare.edits import changed_fields
 from moorage.keystone.backend.settings.render_inputs import Fault, RenderInputs
 
 from .decide_config import has_no_conflicts

@@ -10,6 +10,8 @@ from moorage.core.edits import HeldChange
 from moorage.core.health import health_of
 from moorage.core.meta import JsonObject, Key, is_terminating, status_of, text_at
 from moorage.keystone.backend.clients.keystone import deployed
+from moorage.keystone.backend.clients.keystone.external import api_fault, identity_of
+from moorage.keystone.backend.delivery import released_files
 from moorage.keystone.backend.delivery.mount import Delivery
 from moorage.keystone.backend.delivery.observe_files import external_keystone, mount_of
 from moorage.keystone.backend.delivery.observe_pods import old_pods_remain
@@ -22,12 +24,12 @@ from moorage.keystone.backend.rollout.ldap_removals import Removal
 from moorage.keystone.backend.settings.reference import EXTERNAL_KEYSTONES, NO_CREDENTIAL, keystone_key, keystone_type
 from moorage.keystone.backend.settings.render_inputs import Fault, RenderInputs
 from moorage.keystone.types.backend import DOMAIN_READY, READY, KeystoneIdentityBackend
-from moorage.keystone.types.external import ExternalKeystone
+from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX, ExternalKeystone
 from moorage.keystone.types.service import KIND as KEYSTONE
+from moorage.kube.resources import SECRETS
 from moorage.openstack.identity.client import Identity, IdentityError
 from moorage.runtime.context import ReconcileContext
 
-from . import observe_external as external
 from .observe_conflicts import conflicts_of, successors_of
 
 
@@ -69,7 +71,7 @@ def read_state[State: BackendState](
         deletion_age=_deletion_age(backend, ctx.now()),
         projects=projects_of(ctx.cache, obj, backend),
     )
-    return external.with_keystone(ctx, state, cloud) if cloud else _with_identity(ctx, state, stored_keystone)
+    return _with_external_keystone(ctx, state, cloud) if cloud else _with_identity(ctx, state, stored_keystone)
 
 
 def _delivery(backend: KeystoneIdentityBackend, cloud: ExternalKeystone | None) -> Delivery:
@@ -128,6 +130,40 @@ def _with_identity[State: BackendState](ctx: ReconcileContext, state: State, key
     if identity.reason == NO_CREDENTIAL:
         return replace(state, admin_fault=identity.message)
     return replace(state, keystone=replace(state.keystone, api_ready=False, api_message=identity.message))
+
+
+def _with_external_keystone[State: BackendState](
+    ctx: ReconcileContext, state: State, keystone: ExternalKeystone
+) -> State:
+    """Add the Keystone's state and its client. A terminating one still serves, because it waits for its backends."""
+    identity = identity_of(ctx, keystone, partial(metrics.called, state.in_effect.key))
+    why = identity.message if isinstance(identity, Fault) else api_fault(keystone)
+    ours = state.name, state.in_effect.metadata.generation
+    skipped = (item for item in keystone.status.skipped_backends if (item.name, item.observed_generation) == ours)
+    facts = KeystoneFacts(
+        name=keystone.metadata.name,
+        terminating=False,
+        is_command=ctx.is_command,
+        deployed_by=keystone.spec.deployed_by,
+        api_ready=not why,
+        api_message=why,
+        skip_message=next((item.message for item in skipped), ""),
+    )
+    return replace(
+        state,
+        keystone=facts,
+        identity=None if isinstance(identity, Fault) else identity,
+        awaits_file_release=state.terminating and _awaits_file_release(ctx, state, keystone),
+    )
+
+
+def _awaits_file_release(ctx: ReconcileContext, state: BackendState, keystone: ExternalKeystone) -> bool:
+    if state.stores_config:
+        return False
+    name = keystone.metadata.name + (DOMAINS_SUFFIX if state.in_effect.spec.ldap else FEDERATION_SUFFIX)
+    return bool(
+        released_files.pending(ctx.cache.get(SECRETS, Key(keystone.metadata.namespace, name)), [state.in_effect])
+    )
 
 
 def with_fix(state: BackendState, error: IdentityError) -> str:

@@ -247,7 +247,6 @@ VARIANT: Final = Variant(
     render,
     volume=federation.MELLON_VOLUME,
     main_file=lambda backend: federation.data_key(backend, "idp-metadata.xml"),
-    document="idp-metadata.xml",
 )
 
 
