@@ -174,19 +174,10 @@ class _Handlers:
     def __init__(self) -> None:
         self.operator: Operator | None = None
 
-    def of(self, path: str) -> _Handler:
-        return _Handler(self, path)
-
-
-class _Handler:
-    def __init__(self, handlers: _Handlers, path: str) -> None:
-        self._handlers = handlers
-        self._path = path
-
-    async def __call__(self, review: JsonObject) -> JsonObject:
-        if self._handlers.operator is None:
+    async def handle(self, path: str, review: JsonObject) -> JsonObject:
+        if self.operator is None:
             raise ExternalError("admission", "the operator has not started yet", "Try again in a moment")
-        return await self._handlers.operator.handlers()[self._path](review)
+        return await self.operator.handlers()[path](review)
 
 
 @contextlib.asynccontextmanager
@@ -197,7 +188,7 @@ async def _server(options: UpOptions, kubeconfig: Path, handlers: _Handlers) -> 
         options.data,
         port=options.port,
         history=options.history,
-        in_process={path: handlers.of(path) for path in paths},
+        in_process={path: partial(handlers.handle, path) for path in paths},
         service_cidr=str(addresses.block),
     )
     with contextlib.closing(addresses):
