@@ -5,6 +5,7 @@ import threading
 from dataclasses import dataclass, field
 
 import requests
+from tests.cluster.cluster import eventually
 from tests.real.login import login_body
 
 ADMIN_PASSWORD = "change-me-please"
@@ -34,6 +35,38 @@ class Keystone:
 
     def validate(self, token):
         return call("GET", f"{self.url}/v3/auth/tokens", token, headers={"X-Subject-Token": token}).json()["token"]
+
+
+@dataclass
+class Volumes:
+    url: str
+    token: str
+
+    def create(self, backend):
+        """Create a volume on a backend, and return its ID once it is available."""
+        volume_type = {"name": backend, "extra_specs": {"volume_backend_name": backend}}
+        call("POST", f"{self.url}/types", self.token, json={"volume_type": volume_type})
+        created = call("POST", f"{self.url}/volumes", self.token, json={"volume": {"size": 1, "volume_type": backend}})
+        identifier = created.json()["volume"]["id"]
+        eventually(lambda: self.statuses()[identifier] != "creating")
+        assert self.statuses()[identifier] == "available"
+        return identifier
+
+    def extend(self, identifier):
+        """Add a gigabyte, which needs the scheduler, the volume service and the storage."""
+        url = f"{self.url}/volumes/{identifier}"
+        size = call("GET", url, self.token).json()["volume"]["size"] + 1
+        call("POST", f"{url}/action", self.token, json={"os-extend": {"new_size": size}})
+        eventually(lambda: self.statuses()[identifier] != "extending")
+        assert call("GET", url, self.token).json()["volume"]["size"] == size
+
+    def delete(self, identifier):
+        call("DELETE", f"{self.url}/volumes/{identifier}", self.token)
+        eventually(lambda: identifier not in self.statuses())
+
+    def statuses(self):
+        volumes = call("GET", f"{self.url}/volumes/detail", self.token).json()["volumes"]
+        return {volume["id"]: volume["status"] for volume in volumes}
 
 
 @dataclass

@@ -8,6 +8,7 @@ from tests.real.directory import slapd
 
 ORDER = (
     "release_upgrade",
+    "upgrade_in_use",
     "keystone",
     "federation",
     "operator",

@@ -1,39 +1,13 @@
 """Cinder beside the guide's Keystone: a volume on real Ceph, and the NFS sidecar's mount propagation."""
 
-from dataclasses import dataclass
-
 import pytest
-from tests.cluster.clients import ADMIN_PROJECT, call
+from tests.cluster.clients import ADMIN_PROJECT, Volumes
 from tests.cluster.cluster import eventually
 
 from moorage.demo.servers.ceph import ceph
 
 NAMESPACE = "openstack"
 SHARE = "nfs.example.com:/volumes"
-
-
-@dataclass
-class Volumes:
-    url: str
-    token: str
-
-    def create(self, backend):
-        """Create a volume on a backend, and return its ID once it is available."""
-        volume_type = {"name": backend, "extra_specs": {"volume_backend_name": backend}}
-        call("POST", f"{self.url}/types", self.token, json={"volume_type": volume_type})
-        created = call("POST", f"{self.url}/volumes", self.token, json={"volume": {"size": 1, "volume_type": backend}})
-        identifier = created.json()["volume"]["id"]
-        eventually(lambda: self.statuses()[identifier] != "creating")
-        assert self.statuses()[identifier] == "available"
-        return identifier
-
-    def delete(self, identifier):
-        call("DELETE", f"{self.url}/volumes/{identifier}", self.token)
-        eventually(lambda: identifier not in self.statuses())
-
-    def statuses(self):
-        volumes = call("GET", f"{self.url}/volumes/detail", self.token).json()["volumes"]
-        return {volume["id"]: volume["status"] for volume in volumes}
 
 
 @pytest.fixture(scope="module")

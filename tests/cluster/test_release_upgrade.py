@@ -1,14 +1,13 @@
 """Upgrade the chart of each release, with running services, to this checkout."""
 
 import configparser
-import os
-from pathlib import Path
 
 import pytest
 import yaml
 from tests.cluster.clients import Keystone
 from tests.cluster.cluster import SYSTEM, eventually
 from tests.cluster.delegation import HOST, SPIFFE_FILES, WORKLOAD, Delegation
+from tests.cluster.releases import install_release
 
 NAMESPACE = "moorage-test-released"
 BACKEND = "keystoneidentitybackend/planetexpress"
@@ -20,15 +19,6 @@ DELEGATION_SERVICE = {
         **SPIFFE_FILES,
     },
 }
-
-
-def install_release(cluster, release, **values):
-    """Install or reconfigure a release's chart with its own image, and return the release's source tree."""
-    tree = Path(os.environ["CLUSTER_HOME"], release)
-    values["image"] = {"repository": f"{cluster.registry}/moorage", "tag": release}
-    helm = ("helm", "upgrade", "--install", "moorage", tree / "deploy", "--namespace", SYSTEM, "--wait")
-    cluster.run(*helm, "--values", "-", given=yaml.safe_dump(values))
-    return tree
 
 
 def deploy_example(cluster, tree, directory):

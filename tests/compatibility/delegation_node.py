@@ -1,6 +1,8 @@
 """Serve the configuration file in the first argument, with Keystone simulated, on the release that PYTHONPATH names."""
 
 import asyncio
+import ctypes
+import os
 import sys
 from dataclasses import replace
 from pathlib import Path
@@ -26,4 +28,9 @@ async def main(config):
 
 if __name__ == "__main__":
     assert Path(moorage.__file__).is_relative_to(Path.cwd())
+
+    # Releases 0.2 and 0.3 need this function, which portable builds of Python lack.
+    if not hasattr(os, "memfd_create"):
+        os.memfd_create = lambda name: ctypes.CDLL(None).memfd_create(name.encode(), 0)
+
     asyncio.run(main(load_config(Path(sys.argv[1]))))

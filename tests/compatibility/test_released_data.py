@@ -10,20 +10,23 @@ import aiohttp
 import pytest
 from tests.compatibility.archives import unpack
 from tests.compatibility.releases import RELEASES
-from tests.real.process import Command
+from tests.real.process import Command, poll
 from tests.waiting import until
 
 from moorage.apiserver.server import Server
 from moorage.app.backup.restore import restore_backup
 from moorage.app.machine.run import IMAGES
 from moorage.core.meta import JsonObject, key_of
+from moorage.keystone.types.project import KIND as PROJECT
 from moorage.keystone.types.service import KIND
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import CONFIG_MAPS, PVCS, SECRETS, SERVICES
 from moorage.node.images.store import ImageStore, default_cache
+from moorage.node.network import addresses
 
 RECORDED = (*RELEASES, *(f"{release}-backup" for release in RELEASES[1:]))  # 0.1.0 had no backups
+RESOURCES = {item.kind: item for item in (KIND.resource, PROJECT.resource, SECRETS, CONFIG_MAPS, SERVICES, PVCS)}
 SERVED_IN_CI = (RELEASES[-1],)
 
 
@@ -48,10 +51,10 @@ async def test_objects_and_keys_are_intact(data: Path, expected: JsonObject) -> 
     try:
         server.kubeconfig(data / "kubeconfig")
         async with Client(load_kubeconfig(data / "kubeconfig")) as client:
-            for resource in (KIND.resource, SECRETS, CONFIG_MAPS, SERVICES, PVCS):
-                assert expected["objects"][resource.kind]
-                for before in expected["objects"][resource.kind]:
-                    after = await client.get(resource, key_of(before))
+            for kind, objects in expected["objects"].items():
+                assert objects
+                for before in objects:
+                    after = await client.get(RESOURCES[kind], key_of(before))
                     assert after["metadata"]["uid"] == before["metadata"]["uid"]
                     if key_of(before).name != "kube-root-ca.crt":  # renewed, depending on the date
                         assert (after.get("spec"), after.get("data")) == (before.get("spec"), before.get("data"))
@@ -68,8 +71,19 @@ async def _image(expected: JsonObject) -> None:
     await ImageStore(IMAGES, default_cache(), print).prepare(f"{image['repository']}:{image['tag']}")
 
 
+def _is_free(record: Path) -> bool:
+    try:
+        addresses.claim(addresses.SERVICES, record, keep=True).close()
+    except addresses.AddressesExhausted:
+        return False
+    return True
+
+
 @pytest.fixture
 def _up(data: Path, _image: None) -> Iterator[None]:
+    # The Services have their addresses in the recorded block, which a parallel test's machine may have for a while.
+    poll(lambda: _is_free(data / "node/services"), what="the address block is free", limit=300, interval=1)
+
     argv = [sys.executable, "-m", "moorage.cli", "up", "--data", str(data)]
     process = Command("up", argv, data.parent, stop_signal=signal.SIGINT).start()
     process.stop_limit = 90.0

@@ -1,4 +1,4 @@
-"""Two delegation nodes on one etcd move from an earlier release to this one and back, one at a time."""
+"""Delegation nodes on one etcd move from an earlier release to this one and back, one at a time."""
 
 import asyncio
 import json
@@ -6,7 +6,7 @@ import re
 import shutil
 import subprocess
 from contextlib import AsyncExitStack, ExitStack
-from itertools import permutations
+from itertools import pairwise, permutations
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -59,15 +59,23 @@ def earlier(request, tmp_path):
 
 
 @pytest.fixture
-async def nodes(tmp_path, earlier):
+def further_nodes():
+    return ["b"]
+
+
+@pytest.fixture
+async def nodes(tmp_path, earlier, further_nodes):
     async with AsyncExitStack() as stack:
         url, client_ids = stack.enter_context(etcd(tmp_path / "etcd")).url, {}
         session = await stack.enter_async_context(
             aiohttp.ClientSession(connector=aiohttp.TCPConnector(force_close=True))
         )
         first = Node(tmp_path / "a", url, session, client_ids)
-        shutil.copytree(first.directory, tmp_path / "b")
-        nodes = [first, Node(tmp_path / "b", url, session, client_ids)]
+        nodes = [first]
+        for name in further_nodes:
+            shutil.copytree(first.directory, tmp_path / name)
+            nodes.append(Node(tmp_path / name, url, session, client_ids))
+
         for node in nodes:
             stack.enter_context(node.process)
             node.restart(earlier)
@@ -77,7 +85,7 @@ async def nodes(tmp_path, earlier):
 
 async def assert_nodes_agree(nodes, kept, revoked):
     """Each node uses what the other writes, and what every earlier stage left."""
-    for writer, reader in permutations(nodes):
+    for writer, reader in permutations(nodes, 2):
         assert (await writer.admin("POST", "rotate-signing-key", {})).status == 200
         assert await writer.set_policy(max_grants_per_project=100 + len(kept))
         kept.append(await writer.grant(ALICE))
@@ -100,11 +108,17 @@ async def redeem_during(node, grant, function, *arguments):
 
 
 async def roll(nodes, release, kept, revoked):
-    for node, other in permutations(nodes):
+    for node, other in pairwise([*nodes, nodes[0]]):
         await redeem_during(other, kept[0], node.restart, release)
         await assert_nodes_agree(nodes, kept, revoked)
 
 
+@pytest.mark.parametrize(
+    ("earlier", "further_nodes"),
+    [*((release, ["b"]) for release in RELEASES[1:-1]), (RELEASES[-1], ["b", "c"])],
+    indirect=["earlier"],
+    ids=RELEASES[1:],
+)
 async def test_upgrade_and_rollback_keep_serving(nodes, earlier):
     kept, revoked = [], []
     await assert_nodes_agree(nodes, kept, revoked)

@@ -117,3 +117,10 @@ async def test_existing_grants_keep_working(node, cloud, earlier, github, writes
 
     await node.register("glance")
     assert "admin" not in (await node.redeem(await node.grant(admin, "glance"), svid=spiffe_id("glance")))["scope"]
+
+    recent = await node.grant(member)
+    node.restart(earlier)
+
+    assert (await node.redeem(privileged))["scope"] == issued["scope"]
+    assert {(await node.redeem(grant)).status for grant in (rotated, recent)} == {200}
+    assert (await workloads.log_in(node, member.project_id, github, "deploy")).status == 201

@@ -4,6 +4,7 @@ A YAML block whose first line is a file name, as in `# rbd.yaml`, becomes a comm
 """
 
 import re
+import textwrap
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -62,6 +63,7 @@ FIRST_PAGES = (
 """A new user's pages, which tests/installed runs in this order."""
 PROGRAMS = ("moorage", "kubectl", "make", "export", "KEEP=1")
 _FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+_ANY_FENCE = re.compile(r"^( *)```(\w*)\n(.*?)^\1```$", re.MULTILINE | re.DOTALL)
 _FILE_NAME = re.compile(r"# ([\w-]+\.yaml)\n")
 _ELLIPSIS_OR_AGE = re.compile(r"\.\.\.| \d+s ")
 
@@ -78,8 +80,8 @@ def commands(page: str, heading: str = "") -> list[str]:
 
 
 def fences(page: str, heading: str = "") -> list[tuple[str, str]]:
-    """The language and the text of each fenced block of a page or a section."""
-    return _FENCE.findall(_section(page, heading))
+    """The language and the text of each fenced block of a page or a section, also of those in a list."""
+    return [(language, textwrap.dedent(block)) for _, language, block in _ANY_FENCE.findall(_section(page, heading))]
 
 
 def blocks(page: str, heading: str = "", language: str = "bash") -> list[str]:

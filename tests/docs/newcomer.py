@@ -9,7 +9,7 @@ from itertools import pairwise
 from pathlib import Path
 
 import yaml
-from tests.docs.commands import fences, missing_lines
+from tests.docs.commands import blocks, fences, missing_lines
 from tests.e2e.sign_on.cloud import run_with_link
 from tests.real import glance
 from tests.real.wheels import user_environment
@@ -17,8 +17,10 @@ from tests.real.wheels import user_environment
 from moorage.apiserver.patch import merge_patch
 from moorage.node.images.store import default_cache
 
-EXIT_STATUSES = {r"^error:|^next: check|cannot log in \(|not authorized": 1, "CUTS ACCESS": 4}
+EXIT_STATUSES = {r"(^|: )error:|^next: check|cannot log in \(|but gets no role|not authorized": 1, "CUTS ACCESS": 4}
 """For a command whose output on the page has this pattern. Every other command must succeed."""
+SUBJECT = "5f0c1b9e"
+"""The user who logs in at the identity provider."""
 AS_BOB = (
     "--os-username bob --os-password bob-password --os-user-domain-name corp"
     " --os-project-name research --os-project-domain-name corp"
@@ -61,22 +63,36 @@ class Newcomer:
         """Yield each block after it has run, so that the caller can do the page's manual steps."""
         for (kind, block), (following, text) in pairwise([*fences(page, heading), ("", "")]):
             if kind == "yaml":
-                apply_edit(self.home, self._localized(block))
+                apply_edit(self.home, self.localized(block))
             elif kind == language:
                 self.run(block, shown=text if following == "text" else "")
                 yield block
 
-    def run(self, script, shown=""):
-        status, output = self._paste(script)
+    def do(self, page, *headings, language="shell"):
+        """Follow sections that need no manual step."""
+        for heading in headings:
+            assert list(self.follow(page, language, heading)), f"{page} has no commands under {heading!r}"
+
+    def try_out(self, page, *headings, language="shell"):
+        """Run the commands of sections whose output on the page is of another cloud, and return their output."""
+        found = [block for heading in headings for block in blocks(page, heading, language)]
+        assert found, f"{page} has no commands under {headings}"
+        return "".join(map(self.run, found))
+
+    def edit(self, file, patch):
+        apply_edit(self.home, f"# In {file}\n{yaml.safe_dump(patch)}")
+
+    def run(self, script, shown="", status=0):
+        returned, output = self._paste(script)
         print(f"$ {script}\n{output}")
 
-        expected = next((code for pattern, code in EXIT_STATUSES.items() if re.search(pattern, shown, re.M)), 0)
-        assert status == expected, f"{script}\n{output}"
-        assert missing_lines(self._localized(shown), output) == [], f"{script}\n{output}"
+        expected = next((code for pattern, code in EXIT_STATUSES.items() if re.search(pattern, shown, re.M)), status)
+        assert returned == expected, f"{script}\n{output}"
+        assert missing_lines(self.localized(shown), output) == [], f"{script}\n{output}"
         return output
 
     def _paste(self, script):
-        script = self._localized(script)
+        script = self.localized(script)
         for command, options in self.answers.items():
             script = script.replace(command, f"{command} {options}")
 
@@ -94,7 +110,7 @@ class Newcomer:
         self.exports += [line for line in script.splitlines() if line.startswith("export ")]
         return done.returncode, done.stderr + done.stdout
 
-    def _localized(self, text):
+    def localized(self, text):
         for example, real in (self.addresses | {"/home/you": str(self.home)}).items():
             text = text.replace(example, real)
         return text

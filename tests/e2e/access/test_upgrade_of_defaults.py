@@ -1,6 +1,6 @@
 """A machine that 0.8.0 set up with its harmful defaults is upgraded, with and without the lines that `lint` lists.
 
-Everybody who should log in keeps their ID and their roles. Real logins are the judge.
+Everybody who should log in keeps their ID and their roles, also after the way back. Real logins are the judge.
 """
 
 import asyncio
@@ -13,11 +13,10 @@ from contextlib import ExitStack, suppress
 import pytest
 import requests
 import yaml
-from tests.compatibility.releases import COMMITS
+from tests.compatibility.checkouts import check_out
 from tests.e2e.databases.support import DB_SECRET, credentials
 from tests.e2e.federation.federated_keystone import protected
 from tests.e2e.sign_on.cloud import PROJECT, sign_on_cloud
-from tests.examples import SHIPPED
 from tests.real.certificates import Authority
 from tests.real.database import NAME
 from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, corp
@@ -201,10 +200,7 @@ class Site:
 
 @pytest.fixture
 def release(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("release")
-    archive = subprocess.check_output(["git", "archive", COMMITS["0.8.0"], "src", "packages"], cwd=SHIPPED.parent)
-    subprocess.run(["tar", "-x"], input=archive, cwd=folder, check=True)
-    return str(folder / "src")
+    return str(check_out("0.8.0", tmp_path_factory.mktemp("release")) / "src")
 
 
 @pytest.mark.parametrize("writes_lines", [True, False], ids=["with the lines", "without them"])
@@ -227,7 +223,9 @@ def test_everybody_keeps_their_access(tmp_path, monkeypatch, release, writes_lin
             site.write_lines(KNOWN_LINES)
             cloud.apply()
 
+        earlier_token = cloud.admin_token()
         cloud.moorage("down --data data")
+        cloud.moorage("backup --data data before-upgrade.tar.gz")
         monkeypatch.delenv("PYTHONPATH")
         cloud.moorage("up -d --data data")
         assert site.access() == before
@@ -252,3 +250,13 @@ def test_everybody_keeps_their_access(tmp_path, monkeypatch, release, writes_lin
         cloud.moorage("down --data data")
         cloud.moorage("up -d --data data")
         assert site.access() == before
+        assert cloud.roles(earlier_token, "admin")
+
+        cloud.moorage("down --data data")
+        monkeypatch.setenv("PYTHONPATH", release)
+        (tmp_path / "data").rename(tmp_path / "data.upgraded")
+        restored = cloud.moorage("restore --data data before-upgrade.tar.gz", stderr=subprocess.STDOUT)
+        printed_options = re.findall(r"--[a-z-]+=\S+", restored)
+        cloud.moorage(f"up -d --data data {' '.join(printed_options)}")
+        assert site.access() == before
+        assert cloud.roles(earlier_token, "admin")
