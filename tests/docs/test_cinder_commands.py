@@ -26,7 +26,10 @@ def run_further_commands(reader, openstack, export):
     reader.addresses["--os-cloud production"] = "--os-cloud moorage"
 
     reader.do(MAINTENANCE, "The backup user's key", "Check an encrypted volume for a lost end")
-    reader.do(BACKUPS, "1. Prepare the target", "3. Back up and restore")
+    reader.do(BACKUPS, "1. Prepare the target")
+    for _ in reader.follow(BACKUPS, "shell", "3. Back up and restore"):
+        openstack.wait("volume", "show", "restored")
+        openstack.wait("volume", "backup", "show", "first-backup")
     openstack.wait("volume", "show", "first")
     restored = openstack.wait("volume", "show", "restored")["id"]
 
@@ -42,9 +45,7 @@ def run_further_commands(reader, openstack, export):
     reader.do(RESTORE, "3. Repair each difference")
     assert openstack.wait("volume", "show", restored)["size"] == 2
 
-    openstack("volume", "set", "--state", "error_extending", restored)
-    report = reader.run(blocks(MAINTENANCE, "Repair a volume", "shell")[0], status=1)
-    reader.run(re.search(r"openstack .* volume set .*", report)[0])
+    reader.try_out(MAINTENANCE, "Repair a volume")
     reader.do(TROUBLESHOOTING, "The Cinder is failing", "The volume service is down", "Audit any Cinder", "Warnings")
     openstack("volume", "delete", restored)
 

@@ -56,8 +56,9 @@ def test_audit_adoption_export_and_operator(reader, tmp_path):
         reader.addresses["alice -f cloud --os-cloud production --project demo"] = "u0 -f cloud --os-cloud production"
         reader.do("docs/guides/cannot-log-in.md", "On an existing cloud")
 
-        reader.addresses["/etc/openstack_deploy"] = str(reader.home / "deploy")
-        reader.run("mkdir deploy && echo 'debug: false' > deploy/user_variables.yml")
+        reader.addresses["--current /etc/openstack_deploy"] = "--current deploy"
+        methods = "password,token,openid,application_credential"
+        reader.run(f"mkdir deploy && echo 'keystone_auth_methods: {methods}' > deploy/user_variables.yml")
         reader.do("docs/guides/export.md", "2. Export", "3. Resolve conflicts")
 
         reader.run("git init -q . && git config user.name CI && git config user.email ci@example.org")
@@ -102,7 +103,6 @@ def test_single_sign_on_is_added_stopped_and_detached(reader, directory, tmp_pat
         (reader.home / "client-secret").write_text(SECRET)
         reader.addresses["https://idp.example.org/realms/acme"] = provider.issuer
         reader.answers["init oidc"] = "--client-secret-file client-secret --ca-file ca.crt"
-        reader.answers["explain-login"] = "--allow-private-networks 127.0.0.0/24"
         reader.browsers["explain-login"] = sign_in
 
         reader.run("openstack --os-cloud production project create demo")

@@ -2,6 +2,7 @@
 
 import json
 import shutil
+from dataclasses import replace
 
 import pytest
 import yaml
@@ -89,7 +90,7 @@ def test_everyday_work_on_a_directory(reader, directory):
 
     user_id = reader.run("openstack user show alice --domain corp -f value -c id")
     reader.edit("cloud/ldap-corp.yaml", {"spec": {"ldap": {"users": {"idAttribute": "entryUUID"}}}})
-    assert "ChangeHeldBack" in reader.run("moorage apply --wait -f ~/cloud", status=1)
+    reader.run("moorage apply --wait -f ~/cloud", shown="error: a change is held back")
     reader.do("docs/guides/not-ready.md", "Why a change is held back")
     reader.run("moorage wait -f ~/cloud")
     assert reader.run("openstack user show alice --domain corp -f value -c id") != user_id
@@ -102,7 +103,7 @@ def test_maintenance_of_keystone(reader):
 
     reader.do(KEYSTONE, "Upgrade")
 
-    stored = json.loads(reader.run("moorage get secret keystone-credential-keys -n openstack -o json"))
+    stored = json.loads(reader.run("moorage get secret keystone-credential-keys -n openstack -o json 2>/dev/null"))
     reader.run("mkdir keys")
     for name in stored["data"]:
         reader.run(f"moorage get secret keystone-credential-keys -n openstack --key {name} | tr -d '\\n' > keys/{name}")
@@ -136,7 +137,8 @@ def test_maintenance_of_single_sign_on(reader, provider):
     load_settings, keep_token = blocks(OIDC, "Command line", "shell")
     reader.answers["--out acme.rc"] = "--ca-file ca.crt"
     reader.run(load_settings)
-    reader.run(f". ./acme.rc\n{keep_token}\nopenstack project list --my-projects", shown="research")
+    users_shell = replace(reader, exports=[line for line in reader.exports if "OS_CLOUD" not in line])
+    users_shell.run(f". ./acme.rc\n{keep_token}\nopenstack project list --my-projects", shown="research")
 
     reader.do(OIDC, "Change", "Rotate the client secret")
     reader.run("openstack role add --user dana --user-domain acme --project research --project-domain corp member")

@@ -140,7 +140,7 @@ def test_each_release_revokes_what_the_other_granted(site, writes_lines):
     site.apply(site.new)
     assert (site.user_ids(), site.roles("research")) == (before, {"member", "reader", "service"})
 
-    site.declare_roles(research=["admin"])
+    site.declare_roles(research=["member", "admin"])
     site.apply(site.new)
     assert site.roles("research") & {"admin", "service"} == {"admin"}
 
