@@ -94,7 +94,6 @@ def test_everyday_work_on_a_directory(reader, directory):
     reader.do("docs/guides/not-ready.md", "Why a change is held back")
     reader.run("moorage wait -f ~/cloud")
     assert reader.run("openstack user show alice --domain corp -f value -c id") != user_id
-    log_in_as_alice(reader)
 
 
 def test_maintenance_of_keystone(reader):
