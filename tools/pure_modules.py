@@ -41,7 +41,7 @@ MIXED = (
     "moorage.openstack.identity.requests",
     "moorage.openstack.identity.tokens",
     "moorage.openstack.public_endpoint",
-    "moorage.pocketid.instance.workload.kinds",
+    "moorage.pocketid.instance.workload.children",
     "moorage.pocketid.lifecycle.client_factory",
     "moorage.pocketid.rest.listings",
     "moorage.pocketid.rest.pagination",

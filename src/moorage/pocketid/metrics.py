@@ -71,17 +71,8 @@ def ready(kind: str, key: Key, is_ready: bool) -> None:
 
 
 def instance(key: Key, version: str, deployment_type: str, app_url: str) -> None:
-    of = (key.namespace, key.name)
-    INSTANCES.drop(of)
-    INSTANCES.set(of, 1, version, deployment_type, app_url)
-
-
-def members(key: Key, count: int) -> None:
-    MEMBERS.set((key.namespace, key.name), count)
-
-
-def record_key_operation(namespace: str, name: str, operation: Literal["created", "deleted"]) -> None:
-    API_KEYS.labels(namespace, name, operation).inc()
+    INSTANCES.drop(key)
+    INSTANCES.set(key, 1, version, deployment_type, app_url)
 
 
 def forget(kind: str, key: Key) -> None:
@@ -89,4 +80,4 @@ def forget(kind: str, key: Key) -> None:
     READY.drop((kind, key.namespace, key.name))
     numbers = {"PocketIDInstance": INSTANCES, "PocketIDUserGroup": MEMBERS}.get(kind)
     if numbers is not None:
-        numbers.drop((key.namespace, key.name))
+        numbers.drop(key)

@@ -61,9 +61,9 @@ def children(obj: JsonObject, secrets: Iterable[JsonObject], image: str, now: da
         state = InstanceState(instance, render.address(instance), "", None, 0.0, now, deployed, has_users=True)
         while (result := rule(state, deployed)) is not None:
             if isinstance(result, Outcome):
-                if _is_progress(result):
+                if getattr(result, "reason", "") == "Progressing":
                     break
-                return Rendered(tuple(map(_without_digests, manifests)), _message(result))
+                return Rendered(tuple(map(_without_digests, manifests)), str(getattr(result, "message", "")))
             deployed = _simulate(instance, deployed, result, manifests)
     return Rendered(tuple(map(_without_digests, manifests)))
 
@@ -75,14 +75,6 @@ def _existing_claim(instance: PocketIDInstance) -> Live:
     """
     name = instance.spec.volume.existing_claim
     return {("PersistentVolumeClaim", name): {"metadata": {"name": name}}} if name else {}
-
-
-def _is_progress(outcome: Outcome) -> bool:
-    return getattr(outcome, "reason", "") == "Progressing"
-
-
-def _message(outcome: Outcome) -> str:
-    return str(getattr(outcome, "message", ""))
 
 
 def _simulate(

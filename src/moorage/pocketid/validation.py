@@ -18,7 +18,6 @@ from moorage.schema.review import Admission, Finding, Review, Verdict
 
 from .tenancy.selection import same_instance, selector_errors
 from .types.references import REPLACING, Claim
-from .unreleased import unreleased_fields
 
 type Check[R] = Callable[[R, Review], Iterable[Finding]]
 
@@ -26,6 +25,26 @@ RESERVED_CLAIMS: Final = frozenset({
     "given_name", "family_name", "name", "email", "email_verified", "preferred_username", "display_name", "picture",
     "groups", "sub", "iss", "aud", "exp", "iat", "auth_time", "nonce", "acr", "amr", "azp", "nbf", "jti", "type",
 })  # fmt: skip
+_UNRELEASED: Final = "it is pocket-id-operator's field for an unreleased Pocket-ID, newer than 2.19"
+_UNRELEASED_FIELDS: Final = {
+    "PocketIDInstance": {
+        "spec.builtInAPI": "remove it",
+        "spec.enabledFeatures": "remove it",
+        "spec.external.clientCredentials": "use apiKeySecretRef",
+        "spec.francis": "remove it",
+        "spec.persistence.cache": "remove it",
+        "spec.replicas": "remove it, and one pod runs",
+        "spec.ui.appearance": "use accentColor and disableAnimations",
+        "spec.updateStrategy": "remove it",
+    },
+    "PocketIDOIDCClient": {
+        "spec.apiAccess.builtIn": "remove the entry",
+        "spec.notes": "remove it",
+    },
+    "PocketIDUser": {
+        "spec.apiKeys.scopes": "without it, the key has all of its user's rights",
+    },
+}
 
 
 def admission[R: Resource](
@@ -116,3 +135,8 @@ def duplicates(path: str, values: Iterable[tuple[str, Any]], what: str) -> Itera
         if value in first_paths:
             yield duplicate(f"{path}{below}", value, f"{what} {first_paths[value]} already")
         first_paths.setdefault(value, below.strip("."))
+
+
+def unreleased_fields(kind: str) -> dict[str, str]:
+    """Explain the fields that pocket-id-operator has for servers newer than any that Moorage supports."""
+    return {path: f"{_UNRELEASED}; {fix}" for path, fix in _UNRELEASED_FIELDS.get(kind, {}).items()}

@@ -4,7 +4,7 @@ import pytest
 from tests.keystone.service import optional_apis as apis
 from tests.pocketid.site import Site
 
-from moorage.pocketid.instance.workload.kinds import HTTP_ROUTES
+from moorage.pocketid.instance.workload.children import HTTP_ROUTES
 
 from .harness import NAME
 

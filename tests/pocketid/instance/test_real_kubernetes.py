@@ -15,7 +15,7 @@ from moorage.core.outcome import Done, Failed
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import CLUSTER_ROLES, CONFIG_MAPS, CRDS, PVCS, SECRETS, STATEFUL_SETS
-from moorage.pocketid.instance.workload.kinds import HTTP_ROUTES
+from moorage.pocketid.instance.workload.children import HTTP_ROUTES
 from moorage.pocketid.types.instance import KIND
 from moorage.runtime.install import rbac
 

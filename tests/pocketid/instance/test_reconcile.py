@@ -11,7 +11,7 @@ from moorage.core.meta import Key
 from moorage.core.outcome import Done, Failed, Stalled, Waiting
 from moorage.kube.client import PatchType
 from moorage.kube.resources import DEPLOYMENTS, NAMESPACES, PODS, PVCS, SECRETS, SERVICES
-from moorage.pocketid.instance.workload.kinds import HTTP_ROUTES
+from moorage.pocketid.instance.workload.children import HTTP_ROUTES
 from moorage.pocketid.types.instance import KEY_HASH, KIND, SETTINGS_HASH
 
 from .harness import KEY, NAME, Harness

@@ -39,13 +39,8 @@ async def _apply_plan(ctx: ReconcileContext, state: ApiState, plan: Plan) -> Api
             ids = state.found.permission_ids() if state.found else {}
             response = await client.set_api_cimd_access(id, enabled, [ids[key] for key in keys])
             what = "opened" if enabled else "closed"
-            return record_update(
-                EXTERNAL_KIND,
-                state,
-                apis,
-                response,
-                f"{what} API {response.name!r} for clients with a metadata document",
-            )
+            message = f"{what} API {response.name!r} for clients with a metadata document"
+            return record_update(EXTERNAL_KIND, state, apis, response, message)
         case Revoke():
             return await _revoke(state, client, plan)
         case Delete(id):

@@ -1,10 +1,10 @@
 """Observe an API. In steady state this uses the shared list, plus one request if it has a namespace allowlist."""
 
-from collections.abc import Iterator
-from dataclasses import replace
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
 from typing import Final
 
-from moorage.core.meta import JsonObject, Key, key_of, status_of
+from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of
 from moorage.core.outcome import Outcome
 from moorage.pocketid import metrics
 from moorage.pocketid.lifecycle.binding import bind_instance
@@ -23,11 +23,11 @@ from moorage.pocketid.lifecycle.observe import (
 from moorage.pocketid.migrations import namespaces_to_record
 from moorage.pocketid.rest.client import PocketID
 from moorage.pocketid.rest.errors import NotFound, PocketIDError
-from moorage.pocketid.rest.models import Api, Holder, audience
+from moorage.pocketid.rest.models import Api, Holder, audience, nfc
 from moorage.pocketid.settings import settings
-from moorage.pocketid.tenancy.client_conflicts import BY_CLAIM
+from moorage.pocketid.tenancy.client_conflicts import BY_CLAIM, has_client
 from moorage.pocketid.tenancy.namespaces import admits, unlisted_warning
-from moorage.pocketid.tenancy.selection import bound_instance
+from moorage.pocketid.tenancy.selection import applies_to, bound_instance
 from moorage.pocketid.types.api import KIND, PocketIDAPI
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
@@ -36,7 +36,6 @@ from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Finalized
 
 from .decide import OWNERSHIP, decide
-from .namespace_allowlist import ClientClaims, is_disallowed
 from .state import ApiState
 
 BY_NAMED_API: Final = "pocketid-client-by-named-api"
@@ -122,3 +121,33 @@ def _disallowed_clients(ctx: ReconcileContext, state: ApiState, holders: tuple[H
         lambda claim: ctx.cache.list(CLIENT.resource, index=BY_CLAIM, value=claim), instance, instances
     )
     return tuple(item for item in holders if is_disallowed(api, item, claimed))
+
+
+@dataclass(frozen=True, slots=True)
+class ClientClaims:
+    """Client ownership on one instance. `by` returns the resources that claim an `id:...` or `name:...` key."""
+
+    by: Callable[[str], Sequence[JsonObject]]
+    instance: JsonObject
+    instances: Sequence[JsonObject]
+
+
+def is_disallowed(api: JsonObject, holder: Holder, claimed: ClientClaims) -> bool:
+    """Whether no resource in an allowed namespace owns the client.
+
+    An unowned client counts as allowed if such a resource may be creating it: grants are written before the status.
+    """
+    known = [item for item in claimed.by(f"id:{holder.id}") if not is_terminating(item)]
+    having = [item for item in known if has_client(item, claimed.instance, claimed.instances, holder.id)]
+    if having:
+        return not any(admits(api, item["metadata"]["namespace"]) for item in having)
+    coming = [*known, *claimed.by(f"name:{nfc(holder.name)}")]
+    return not any(admits(api, item["metadata"]["namespace"]) and _may_be_creating(item, claimed) for item in coming)
+
+
+def _may_be_creating(client: JsonObject, claimed: ClientClaims) -> bool:
+    return (
+        not is_terminating(client)
+        and applies_to(client, claimed.instance)
+        and not has_client(client, claimed.instance, claimed.instances)
+    )

@@ -111,7 +111,8 @@ class Orphan:
 def orphans(inventory: Inventory, owners: Owners, instance: Key, kinds: frozenset[str]) -> tuple[Orphan, ...]:
     """Return unowned objects of the given kinds. LDAP entries count as owned."""
     found = (item for item in _candidates(inventory, instance) if item.kind in kinds)
-    return tuple(sorted((item for item in found if (item.kind, item.id) not in owners.by_id), key=_order))
+    unowned = (item for item in found if (item.kind, item.id) not in owners.by_id)
+    return tuple(sorted(unowned, key=lambda item: (item.kind, item.name, item.id)))
 
 
 def _candidates(inventory: Inventory, instance: Key) -> Iterator[Orphan]:
@@ -124,7 +125,3 @@ def _candidates(inventory: Inventory, instance: Key) -> Iterator[Orphan]:
     for kind, objects in rows:
         for item in objects:
             yield Orphan(kind, item.id, item.username if kind == USER.kind else item.name, instance)
-
-
-def _order(orphan: Orphan) -> tuple[str, str, str]:
-    return orphan.kind, orphan.name, orphan.id

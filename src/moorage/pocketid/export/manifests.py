@@ -5,10 +5,11 @@ Objects that already have an owner, or that admission would reject, are omitted.
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Final, Protocol
+from typing import Any, Final
 
 from moorage.core.meta import JsonObject, Key
 from moorage.pocketid import SYSTEM
+from moorage.pocketid.rest.listings import Identified
 from moorage.pocketid.types.api import KIND as API
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
 from moorage.pocketid.types.user import KIND as USER
@@ -33,11 +34,6 @@ from .names import names_of
 from .owners import Owners
 
 NOUNS: Final[Mapping[str, str]] = {CLIENT.kind: "client", GROUP.kind: "group", API.kind: "api", USER.kind: "user"}
-
-
-class _Identified(Protocol):
-    @property
-    def id(self) -> str: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +100,7 @@ class _Writer:
             self.result.items.append(destination.instance[0])
             self.result.needed.append(destination.instance[1])
 
-    def write[T: _Identified](self, kind: Kind[Any], objects: Iterable[T], draft: Callable[[T, str], Drafted]) -> None:
+    def write[T: Identified](self, kind: Kind[Any], objects: Iterable[T], draft: Callable[[T, str], Drafted]) -> None:
         fresh = [item for item in objects if not self._is_owned(kind, item)]
         taken = self._owners.names(kind.kind, self._place.namespace)
         names = names_of({item.id: display_name(item) for item in fresh}, taken, NOUNS[kind.kind])
@@ -119,7 +115,7 @@ class _Writer:
                     written.append((item, self._manifest(kind, names[item.id], result), result))
         self._take(kind, written)
 
-    def _take[T: _Identified](self, kind: Kind[Any], written: list[tuple[T, JsonObject, Draft]]) -> None:
+    def _take[T: Identified](self, kind: Kind[Any], written: list[tuple[T, JsonObject, Draft]]) -> None:
         refused = self._refused(kind, [manifest for _, manifest, _ in written])
         for item, manifest, result in written:
             name = manifest["metadata"]["name"]
@@ -130,7 +126,7 @@ class _Writer:
             self.result.needed += result.needed
             self.refs[kind.kind, item.id] = {"name": name}
 
-    def _is_owned[T: _Identified](self, kind: Kind[Any], item: T) -> bool:
+    def _is_owned[T: Identified](self, kind: Kind[Any], item: T) -> bool:
         owner = self._owners.by_id.get((kind.kind, item.id))
         if owner is not None:
             self.result.skipped.append(_omitted(kind, item, str(owner)))

@@ -3,10 +3,11 @@
 from collections.abc import Iterator
 from typing import Any, Final
 from urllib.parse import SplitResult, urlsplit
-from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from moorage.core import names
 from moorage.core.cluster_domain import is_internal
+from moorage.core.cron import time_zone
+from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.core.quantity import parse_quantity
 from moorage.pocketid.tenancy.selection import external_address
@@ -95,8 +96,11 @@ def deployment(instance: PocketIDInstance, _review: Review) -> Iterator[Finding]
         yield invalid("metadata.name", instance.metadata.name, f"is also used as the Service name: {reason}")
     if fault := _size_error(str(spec.volume.size)):
         yield invalid("spec.persistence.size", spec.volume.size, fault)
-    if spec.timezone is not None and not _is_zone(spec.timezone):
-        yield invalid("spec.timezone", spec.timezone, "is not an IANA time zone, such as Europe/Berlin")
+    if spec.timezone is not None:
+        try:
+            time_zone(spec.timezone)
+        except InputError:
+            yield invalid("spec.timezone", spec.timezone, "is not an IANA time zone, such as Europe/Berlin")
     for index, item in enumerate(spec.env or ()):
         if not isinstance(item.get("name"), str) or not item["name"]:
             yield required(f"spec.env[{index}].name", "a variable needs a name")
@@ -126,14 +130,6 @@ def _size_error(size: str) -> str:
         return "" if parse_quantity(size) > 0 else "must be greater than zero"
     except ValueError as error:
         return str(error)
-
-
-def _is_zone(name: str) -> bool:
-    try:
-        ZoneInfo(name)
-    except ZoneInfoNotFoundError, ValueError, OSError:
-        return False
-    return True
 
 
 def siblings(_instance: PocketIDInstance, review: Review) -> Iterator[Finding]:

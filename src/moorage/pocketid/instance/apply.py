@@ -9,6 +9,7 @@ from moorage.core.meta import JsonObject, controller_of, key_of, with_finalizer
 from moorage.core.secret import SecretText
 from moorage.kube.errors import Forbidden, Invalid, NotFound
 from moorage.kube.resources import SECRETS
+from moorage.pocketid.instance.workload.children import HTTP_ROUTES
 from moorage.pocketid.types.instance import KEY_FINALIZER, KIND
 from moorage.runtime import children
 from moorage.runtime.children import Ensure, Refusal, Remove
@@ -29,7 +30,6 @@ from .state import (
 )
 from .workload import claims, render
 from .workload.children import is_retained_by
-from .workload.kinds import HTTP_ROUTES
 from .workload.takeover import is_takeover
 
 _LENGTH: Final = 32

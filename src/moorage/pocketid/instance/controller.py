@@ -12,6 +12,7 @@ from moorage.core.outcome import Outcome
 from moorage.kube.resources import DEPLOYMENTS, PVCS, SECRETS, SERVICES
 from moorage.pocketid import metrics
 from moorage.pocketid.lifecycle.client_factory import key_source
+from moorage.pocketid.lifecycle.watches import own_key
 from moorage.pocketid.types.instance import FINALIZER, KIND
 from moorage.runtime.spec import ControllerSpec, Index, Report, Watch, by_index, owned
 
@@ -51,10 +52,6 @@ def _claim_of(instance: JsonObject) -> Iterable[str]:
         yield f"{instance['metadata']['namespace']}/{claim(KIND.parse(instance))}"
 
 
-def _own_name(obj: JsonObject) -> str:
-    return f"{obj['metadata'].get('namespace', '')}/{obj['metadata']['name']}"
-
-
 def _report_with_metrics(state: InstanceState, outcome: Outcome) -> Report:
     result = report(state, outcome)
     spec = state.instance.spec
@@ -80,8 +77,8 @@ CONTROLLER: Final[ControllerSpec[InstanceState, Plan]] = ControllerSpec(
     optional_types=OPTIONAL_TYPES,
     watches=(
         *PRUNING.watches,
-        Watch(SECRETS, by_index(KIND.resource, BY_SECRET, _own_name)),
-        Watch(PVCS, by_index(KIND.resource, BY_CLAIM, _own_name)),
+        Watch(SECRETS, by_index(KIND.resource, BY_SECRET, own_key)),
+        Watch(PVCS, by_index(KIND.resource, BY_CLAIM, own_key)),
         Watch(SERVICES, owned(KIND)),
         Watch(DEPLOYMENTS, owned(KIND)),
         *(Watch(kind.resource, unblocked_instances, binding_changed) for kind in DEPENDENT_KINDS),

@@ -8,7 +8,7 @@ from moorage.pocketid.types.instance import KEY_TOKEN
 from moorage.runtime.rules import first_result
 from moorage.runtime.spec import Finalized
 
-from .decide_deletion import DELETION, protect_key_secret, release_unused_key_secrets, requeue_after
+from .decide_deletion import DELETION, Decision, protect_key_secret, release_unused_key_secrets, requeue_after
 from .state import FailureKind, InstanceState, Plan, ProbeFailure
 from .workload.decide import POST_START_RULES, STARTUP_RULES, route_awaits_first_user
 from .workload.takeover import claims_are_retained
@@ -17,7 +17,6 @@ REFUSED_POLL: Final = 60.0
 """Seconds between retries of errors that need user action. A Secret change triggers a retry immediately."""
 UNREACHABLE_POLL: Final = 5.0
 FIRST_USER_POLL: Final = 5.0
-type Decision = Plan | Outcome | Finalized | None
 
 
 def decide(state: InstanceState) -> Plan | Outcome | Finalized:

@@ -1,22 +1,22 @@
-"""Build the status and events of a PocketIDInstance."""
+"""Build the status, health checks and events of a PocketIDInstance."""
 
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
 from moorage.core import conditions
+from moorage.core.health import Check, Result, pending
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Done, Outcome, Waiting
 from moorage.pocketid.lifecycle.report import NAMESPACES_NOT_LISTED, with_warning
-from moorage.pocketid.lifecycle.state import BLOCKED
+from moorage.pocketid.lifecycle.state import BLOCKED, current_ready
 from moorage.pocketid.rest.version import Version
 from moorage.pocketid.types.instance import KEY_SUFFIX
 from moorage.pocketid.types.references import READY
 from moorage.runtime.routes import route_problem
 from moorage.runtime.spec import Event, Report
 
-from .health import checks_of
-from .state import InstanceState, ProbeFailure, WorkloadState
+from .state import FailureKind, InstanceState, ProbeFailure, WorkloadState
 from .workload.children import ENCRYPTION_KEY, name_of
 from .workload.decide import route_awaits_first_user
 from .workload.holds import held_change_of
@@ -42,6 +42,7 @@ EVENTS: Final = (
     *(reason for reason in REASONS[READY] if reason not in (*_QUIET, "Ready", "Deleting")),
 )  # fmt: skip
 """Event reasons, for the generated reference."""
+_SERVER: Final = "Server"
 
 
 def report(state: InstanceState, outcome: Outcome) -> Report:
@@ -92,10 +93,8 @@ def _readiness(state: InstanceState, outcome: Outcome) -> Report:
 
 def _ready_before(state: InstanceState) -> conditions.Condition | None:
     """Return the stored Ready condition if it is True for the current generation."""
-    status = state.instance.status
-    ready = conditions.find(conditions.from_wire(item.to_wire() for item in status.conditions), READY)
-    current = status.observed_generation == state.instance.metadata.generation
-    return ready if current and ready is not None and ready.is_true else None
+    ready = current_ready(state.instance)
+    return ready if ready is not None and ready.is_true else None
 
 
 def _deletion_report(state: InstanceState, outcome: Waiting, status: JsonObject) -> Report:
@@ -177,3 +176,31 @@ def _upgraded(state: InstanceState, lookup: Version | None) -> Iterator[Event]:
     before = state.instance.status.version
     if lookup is not None and before is not None and before != lookup.text:
         yield Event("Normal", "ServerUpgraded", f"Pocket-ID {lookup.text} replaced {before}")
+
+
+def checks_of(state: InstanceState) -> tuple[Check, ...]:
+    """Check that the server works, from the authenticated request that each reconcile sends."""
+    probe = state.probe
+    if probe is None:
+        return _without_pod(state)
+    if not isinstance(probe, ProbeFailure):
+        if not probe.is_supported:
+            message = f"Pocket-ID {probe.text} is not supported"
+            return (Check(_SERVER, Result.UNTESTABLE, "UnsupportedVersion", message, state.url),)
+        return (Check(_SERVER, Result.PASSED, "ServerResponds", "Pocket-ID accepts the API key", state.url),)
+    if probe.failure is not FailureKind.UNREACHABLE:
+        return (Check(_SERVER, Result.FAILED, probe.failure.value, probe.message, state.url),)
+
+    # The first failure clears Ready, and the next poll confirms it.
+    is_unconfirmed = any(item.type == READY and item.status == "True" for item in state.instance.status.conditions)
+    is_rate_limited = probe.after > 0
+    if is_unconfirmed or is_rate_limited:
+        return (pending(_SERVER, state.url),)
+    return (Check(_SERVER, Result.UNREACHABLE, probe.failure.value, probe.message, state.url),)
+
+
+def _without_pod(state: InstanceState) -> tuple[Check, ...]:
+    """The health checks of an instance that has no running pod. A pod that is only starting is no failure."""
+    if state.deployed is None or not state.deployed.failure:
+        return ()
+    return (Check(_SERVER, Result.UNREACHABLE, "Unreachable", state.deployed.failure, state.url),)

@@ -110,15 +110,12 @@ class WorkloadState:
     def child(self, kind: str, name: str) -> JsonObject | None:
         return self.live.get((kind, name))
 
-    def after(
-        self, step: Step, kind: str, name: str, result: JsonObject | None, note: Event | None = None
-    ) -> WorkloadState:
+    def after(self, step: Step, kind: str, name: str, result: JsonObject | None) -> WorkloadState:
         """Mark a step as done and record the resulting object, or None if it was deleted."""
         live = {key: obj for key, obj in self.live.items() if key != (kind, name)}
         if result is not None:
             live[kind, name] = result
-        notes = (*self.events, note) if note is not None else self.events
-        return replace(self, live=live, done=self.done | {step}, events=notes)
+        return replace(self, live=live, done=self.done | {step})
 
 
 @dataclass(frozen=True, slots=True)

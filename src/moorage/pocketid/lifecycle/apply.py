@@ -36,7 +36,7 @@ async def perform[StateT: ExternalResourceState[Any, Any]](
             async with _ownership_lock(ctx, external, state, id):
                 return await _claim(ctx, external, state, id)
         case PatchStatus():
-            return await _patch(ctx, external.kind, state, {"status": dict(plan.fields)}, "status")
+            return await _patch_status(ctx, external.kind, state, dict(plan.fields))
         case SetFinalizer(finalizer, on):
             meta = state.resource.metadata
             kind = external.kind
@@ -83,14 +83,14 @@ async def _with_id[StateT: ExternalResourceState[Any, Any]](
     ctx: ReconcileContext, external: ExternalKind, state: StateT, id: str
 ) -> StateT:
     """Write the ID to the status. After a create, retry on conflict, because it may be the only proof of ownership."""
-    patch = {"status": {external.field: id}}
+    status = {external.field: id}
     try:
-        return await _patch(ctx, external.kind, state, patch, "status")
+        return await _patch_status(ctx, external.kind, state, status)
     except Conflict:
         live = await ctx.refresh(external.kind.resource, state.resource.key)
         if not state.created or live is None or live["metadata"]["uid"] != state.resource.metadata.uid:
             raise
-    await _patch(ctx, external.kind, replace(state, resource=external.kind.parse(live)), patch, "status")
+    await _patch_status(ctx, external.kind, replace(state, resource=external.kind.parse(live)), status)
     return state
 
 
@@ -144,10 +144,10 @@ def _listing(ctx: ReconcileContext, external: ExternalKind, state: ExternalResou
     return external.listing(server_cache(ctx, _url(state)))
 
 
-async def _patch[StateT: ExternalResourceState[Any, Any]](
-    ctx: ReconcileContext, kind: Kind[Any], state: StateT, patch: JsonObject, subresource: str
+async def _patch_status[StateT: ExternalResourceState[Any, Any]](
+    ctx: ReconcileContext, kind: Kind[Any], state: StateT, status: JsonObject
 ) -> StateT:
     """Patch with a resourceVersion, so that a concurrent write restarts the reconcile."""
-    meta = {"resourceVersion": state.resource.metadata.resource_version, **patch.get("metadata", {})}
-    stored = await ctx.patch(kind.resource, state.resource.key, {**patch, "metadata": meta}, subresource=subresource)
+    patch = {"status": status, "metadata": {"resourceVersion": state.resource.metadata.resource_version}}
+    stored = await ctx.patch(kind.resource, state.resource.key, patch, subresource="status")
     return replace(state, resource=kind.parse(stored))

@@ -5,13 +5,17 @@ administrator stay. `status.managedClaimKeys` tells the two apart.
 """
 
 from collections.abc import Iterable
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from moorage.pocketid.rest.models import Claim
 from moorage.pocketid.types.user import PocketIDUser
 from moorage.pocketid.types.usergroup import PocketIDUserGroup
 
-from .state import PatchStatus
+from .state import PatchStatus, SetClaims
+
+if TYPE_CHECKING:
+    from moorage.pocketid.user.state import UserState
+    from moorage.pocketid.usergroup.state import GroupState
 
 MANAGED_CLAIMS: Final = "managedClaimKeys"
 type ClaimOwner = PocketIDUser | PocketIDUserGroup
@@ -26,10 +30,25 @@ def desired_claims(resource: ClaimOwner, present: Iterable[Claim]) -> tuple[Clai
     return tuple(item for item in present if item.key not in recorded)
 
 
-def remaining_claims(present: Iterable[Claim], desired: Iterable[Claim]) -> tuple[Claim, ...]:
+def claims_are_exact(state: UserState | GroupState) -> PatchStatus | SetClaims | None:
+    if state.found is None:
+        return None
+    if record := record_new_claims(state.resource):
+        return record
+
+    return None if sorted_claims(state.found.claims) == state.claims else SetClaims(state.found.id, state.claims)
+
+
+def remove_undeclared_claims(state: UserState | GroupState) -> SetClaims | None:
     """Apply only the removals: no claim is added, and none gets another value."""
-    keys = {item.key for item in desired}
-    return tuple(item for item in present if item.key in keys)
+    assert state.found is not None
+    keys = {item.key for item in state.claims}
+    remaining = tuple(item for item in state.found.claims if item.key in keys)
+    return None if remaining == state.found.claims else SetClaims(state.found.id, remaining)
+
+
+def sorted_claims(claims: Iterable[Claim]) -> tuple[Claim, ...]:
+    return tuple(sorted(claims, key=lambda item: item.key))
 
 
 def record_new_claims(resource: ClaimOwner) -> PatchStatus | None:

@@ -197,7 +197,6 @@ def _lost_event(state: ExternalResourceState[Any, Any], external: ExternalKind) 
 
 
 def ownership_event(external: ExternalKind, item: Any, what: Literal["created", "adopted"]) -> Event:
-    """Count a creation or adoption and return its event."""
     metrics.record_operation(external.kind.kind, what)
     purpose = f" for {getattr(item, external.purpose)}" if external.purpose else ""
     text = f"{what} {external.noun} {getattr(item, external.name_attribute)!r}{purpose} (id {item.id})"

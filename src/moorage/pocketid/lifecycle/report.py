@@ -1,4 +1,4 @@
-"""Status, events and metrics shared by users, groups and APIs."""
+"""Status, health checks, events and metrics shared by users, groups and APIs."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace
@@ -7,6 +7,7 @@ from typing import Any, Final, Literal
 
 from moorage.core import conditions
 from moorage.core.conditions import Condition
+from moorage.core.health import Check, Result, Verdict, pending
 from moorage.core.outcome import Done, Failed, Outcome, Waiting
 from moorage.core.timestamps import format_timestamp
 from moorage.pocketid import metrics
@@ -14,8 +15,8 @@ from moorage.pocketid.types.references import AWAITED, READY
 from moorage.runtime.spec import Event, Report
 from moorage.schema.kind import Kind
 
-from .health import checks_of
-from .state import BLOCKED, ExternalResourceState
+from .binding import InstanceBinding
+from .state import BLOCKED, ExternalResourceState, current_ready
 
 SHARED_REASONS: Final = (
     "Reconciled", BLOCKED, "InstanceSelectionError", "InstanceNotReady", "APIClientNotReady", "APIClientError",
@@ -27,6 +28,8 @@ SHARED_EVENTS: Final = (
     "ReconcileError", "TooManySteps", "LeftBehind", "DeletedElsewhere", "InstanceMoved",
 )  # fmt: skip
 NAMESPACES_NOT_LISTED: Final = "NamespacesNotListed"
+_CHECK: Final = "Registration"
+_MATCHES: Final = (Check(_CHECK, Result.PASSED, "Reconciled"),)
 
 
 def ready_of(state: ExternalResourceState[Any, Any], outcome: Outcome) -> Condition:
@@ -34,15 +37,10 @@ def ready_of(state: ExternalResourceState[Any, Any], outcome: Outcome) -> Condit
         return conditions.true(READY, "Reconciled", "Pocket-ID matches the spec")
     if outcome.reason == BLOCKED:
         return conditions.true(READY, BLOCKED, outcome.message)
-    stored = conditions.find(stored_conditions(state.resource), READY)
-    same = state.resource.status.observed_generation == state.resource.metadata.generation
-    if isinstance(outcome, Waiting | Failed) and outcome.keep and same and stored is not None and stored.is_true:
+    stored = current_ready(state.resource)
+    if isinstance(outcome, Waiting | Failed) and outcome.keep and stored is not None and stored.is_true:
         return conditions.true(READY, stored.reason, stored.message)
     return conditions.false(READY, outcome.reason, outcome.message)
-
-
-def stored_conditions(resource: Any) -> tuple[Condition, ...]:
-    return conditions.from_wire([item.to_wire() for item in resource.status.conditions])
 
 
 def build_report(state: ExternalResourceState[Any, Any], outcome: Outcome, status: Mapping[str, Any]) -> Report:
@@ -53,6 +51,30 @@ def build_report(state: ExternalResourceState[Any, Any], outcome: Outcome, statu
 
     checks = checks_of(state.binding, matches=isinstance(outcome, Done))
     return Report((ready_of(state, outcome),), dict(status), tuple(events), checks)
+
+
+def checks_of(binding: InstanceBinding, *, matches: bool) -> tuple[Check, ...]:
+    """The health checks of a resource, derived from the state of its instance.
+
+    `matches` means that this reconcile found the object as declared.
+    """
+    instance = binding.info
+    if instance is None:
+        return ()
+
+    command = f"moorage status PocketIDInstance {instance.key.name} -n {instance.key.namespace}"
+    if instance.is_down:
+        message = f"PocketIDInstance {instance.key} does not respond"
+        return (Check(_CHECK, Result.FAILED, "InstanceFailing", message, next_command=command),)
+    if instance.version and not instance.version.is_supported:
+        message = f"PocketIDInstance {instance.key} runs the unsupported version {instance.version.text}"
+        return (Check(_CHECK, Result.UNTESTABLE, "UnsupportedVersion", message, next_command=command),)
+
+    if matches:
+        return _MATCHES
+
+    is_outage_unconfirmed = not instance.ready and instance.verdict is Verdict.WORKING
+    return (pending(_CHECK),) if is_outage_unconfirmed else ()
 
 
 def with_warning(report: Report, reason: str, warning: str) -> Report:

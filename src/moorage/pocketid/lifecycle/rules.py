@@ -50,15 +50,11 @@ def first_untried_plan[StateT: ExternalResourceState[Any, Any], PlanT](
         if failure is None:
             return result
 
-        blocked = blocked or outcome_of(reason_of(result), failure)
+        blocked = blocked or outcome_of(getattr(result, "reason", "ReconcileError"), failure)
         if failure.stops:
             return blocked
 
     return blocked or Done(after=state.resync)
-
-
-def reason_of(plan: object) -> str:
-    return str(getattr(plan, "reason", "ReconcileError"))
 
 
 def outcome_of(reason: str, failure: RequestFailure, *, keep: bool = False) -> Failed | Waiting:
@@ -138,10 +134,10 @@ def sync_finalizer(finalizer: str) -> SharedRule:
     return check_finalizer
 
 
-def authorized(denial_reason: Callable[[Any], str]) -> SharedRule:
+def authorized[StateT](denial_reason: Callable[[StateT], str]) -> Callable[[StateT], Stalled | None]:
     """Build a rule that stalls with NotPermitted when the namespace is denied."""
 
-    def check(state: ExternalResourceState[Any, Any]) -> SharedDecision:
+    def check(state: StateT) -> Stalled | None:
         reason = denial_reason(state)
         return Stalled("NotPermitted", reason) if reason else None
 

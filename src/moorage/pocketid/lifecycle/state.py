@@ -3,7 +3,12 @@
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Final, Self
 
+from moorage.core import conditions
+from moorage.core.conditions import Condition
 from moorage.core.meta import Key
+from moorage.pocketid.lifecycle.binding import InstanceBinding
+from moorage.pocketid.rest.models import Claim
+from moorage.pocketid.types.references import READY
 from moorage.runtime.spec import Event
 
 if TYPE_CHECKING:
@@ -58,13 +63,19 @@ class TakeOwnership:
 
 
 @dataclass(frozen=True, slots=True)
+class SetClaims:
+    id: str
+    claims: tuple[Claim, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class Delete:
     """Delete the object in Pocket-ID, which also removes its grants or API keys."""
 
     id: str
 
 
-SharedPlan = PatchStatus | SetFinalizer | TakeOwnership | Delete
+SharedPlan = PatchStatus | SetFinalizer | TakeOwnership | SetClaims | Delete
 
 
 @dataclass(frozen=True)
@@ -113,6 +124,15 @@ class ExternalResourceState[R, S: "Identified"]:
 
     def with_found(self, found: S, *events: Event) -> Self:
         return replace(self, found=found, fresh=True, lost=False, events=(*self.events, *events))
+
+
+def current_ready(resource: Any) -> Condition | None:
+    """Return the stored Ready condition, if it is for this generation."""
+    status = resource.status
+    if status.observed_generation != resource.metadata.generation:
+        return None
+
+    return conditions.find(conditions.from_wire(item.to_wire() for item in status.conditions), READY)
 
 
 def key_in(ref: Any, namespace: str) -> Key:

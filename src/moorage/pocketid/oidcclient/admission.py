@@ -65,7 +65,7 @@ def addresses(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
         if text is not None and _has_user(text):
             yield invalid(field, _redacted(text), f"must not contain a user name or a password{remedy}")
 
-    for field, text in (("launchUrl", spec.launch_url), ("scim.endpoint", spec.scim.endpoint if spec.scim else None)):
+    for field, text in (("launchUrl", spec.launch_url), ("scim.endpoint", _scim_endpoint(spec))):
         if text is not None and _SCRIPT.match(text):
             yield _no_script(f"spec.{field}", text)
     if spec.launch_url is not None and not _is_link(spec.launch_url):
@@ -74,13 +74,14 @@ def addresses(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
             " use a URL such as https://app.example.org"
         )
 
-    called = {
-        "backchannelLogoutUrl": spec.backchannel_logout_url,
-        "scim.endpoint": spec.scim.endpoint if spec.scim else None,
-    }
+    called = {"backchannelLogoutUrl": spec.backchannel_logout_url, "scim.endpoint": _scim_endpoint(spec)}
     for field, text in called.items():
         if text is not None and not _SCRIPT.match(text) and not _is_url(text):
             yield f"spec.{field}: {text!r} is not a URL with a scheme and a host: the server will refuse it"
+
+
+def _scim_endpoint(spec: Spec) -> str | None:
+    return spec.scim.endpoint if spec.scim else None
 
 
 def _fetched_urls(spec: Spec) -> dict[str, tuple[str | None, str]]:
@@ -89,10 +90,7 @@ def _fetched_urls(spec: Spec) -> dict[str, tuple[str | None, str]]:
     return {
         "spec.launchUrl": (spec.launch_url, ""),
         "spec.backchannelLogoutUrl": (spec.backchannel_logout_url, ""),
-        "spec.scim.endpoint": (
-            spec.scim.endpoint if spec.scim else None,
-            "; name the token in spec.scim.tokenSecretRef",
-        ),
+        "spec.scim.endpoint": (_scim_endpoint(spec), "; name the token in spec.scim.tokenSecretRef"),
         "spec.logo.logoUrl": (logo.logo_url if logo else None, ""),
         "spec.logo.darkLogoUrl": (logo.dark_logo_url if logo else None, ""),
         "spec.logoUrl": (spec.logo_url, ""),

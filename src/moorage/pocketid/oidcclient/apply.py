@@ -22,7 +22,7 @@ from .plans import (
     Plan,
 )
 from .registration import apply as apply_client
-from .state import ClientState, Failure
+from .state import ClientState
 
 PERMANENT: Final = (Refused, Forbidden, Unauthorized, InvalidResponse)
 """Errors that an immediate retry would repeat. They wait for the resync."""
@@ -39,17 +39,13 @@ async def apply(ctx: ReconcileContext, state: ClientState, plan: Plan) -> Client
             server_cache(ctx, state.remote.url).clients.expire()
         if isinstance(plan, ChangeSecrets) and isinstance(plan.step, Generate):
             metrics.rotated(state.key, plan.step.trigger, "error")
-        return failed(state, plan, _error_message(state, plan, error), _retry_after(error, state))
+        return state.with_failure(plan, _error_message(state, plan, error), _retry_after(error, state))
     except Conflict:
         raise
     except ApiError as error:
         if plan.part is not plan.part.SECRET:
             raise
-        return failed(state, plan, str(error), None)
-
-
-def failed(state: ClientState, plan: Plan, message: str, after: float | None) -> ClientState:
-    return replace(state, failures={**state.failures, plan.part: Failure(message, after)})
+        return state.with_failure(plan, str(error), None)
 
 
 def _error_message(state: ClientState, plan: Plan, error: PocketIDError) -> str:

@@ -3,7 +3,7 @@
 Registration comes first. The other parts fail independently, so that a SCIM outage never delays a secret.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Final
 
@@ -96,12 +96,8 @@ def _fetch_before_write(plan: Plan, state: ClientState) -> Plan | Outcome:
 
 def first_fault(state: ClientState) -> Decision:
     """Return the first unsatisfied rule's result, for the Ready condition."""
-    result = cached_result(CLIENT_RULES, state)
-    return result if result is not None else next(_faults(state), None)
-
-
-def _faults(state: ClientState) -> Iterator[Decision]:
-    return (result for rules in PARTS.values() if (result := cached_result(rules, state)) is not None)
+    results = (cached_result(rules, state) for rules in (CLIENT_RULES, *PARTS.values()))
+    return next((result for result in results if result is not None), None)
 
 
 def _combined_outcome(results: list[Decision], state: ClientState) -> Outcome:

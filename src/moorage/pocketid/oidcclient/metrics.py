@@ -53,11 +53,11 @@ _TRIGGERS: Final = (Trigger.SCHEDULED, Trigger.MANUAL, Trigger.INITIAL, Trigger.
 
 
 def rotated(key: Key, trigger: Trigger, result: Literal["success", "error"]) -> None:
-    ROTATIONS.inc(_labels(key), result, trigger)
+    ROTATIONS.inc(key, result, trigger)
 
 
 def retired(key: Key, reason: Retired) -> None:
-    RETIRED.inc(_labels(key), reason)
+    RETIRED.inc(key, reason)
 
 
 def observe(state: ClientState, *, ready: bool) -> None:
@@ -66,17 +66,16 @@ def observe(state: ClientState, *, ready: bool) -> None:
     if adopts(state):
         shared.record_operation(KIND.kind, "adopted")
 
-    labels = _labels(key)
-    if labels not in DEFERRED:  # only this function writes that series
-        _begin(labels)
+    if key not in DEFERRED:  # only this function writes that series
+        _begin(key)
     if state.secrets is not None and (waits := state.secrets.deferred):
-        DEFERRED.inc(labels, waits.reason)
+        DEFERRED.inc(key, waits.reason)
 
     for name, value in _values(state).items():
         if value is None:
-            _GAUGES[name].drop(labels)
+            _GAUGES[name].drop(key)
         else:
-            _GAUGES[name].set(labels, value)
+            _GAUGES[name].set(key, value)
 
 
 def _begin(of: Labels) -> None:
@@ -131,8 +130,4 @@ def forget(key: Key) -> None:
     """Drop the series of a deleted resource."""
     shared.forget(KIND.kind, key)
     for series in (ROTATIONS, RETIRED, DEFERRED, *_GAUGES.values()):
-        series.drop(_labels(key))
-
-
-def _labels(key: Key) -> Labels:
-    return key.namespace, key.name
+        series.drop(key)

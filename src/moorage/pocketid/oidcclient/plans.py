@@ -3,15 +3,14 @@
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import Enum
-from typing import Final, Literal
+from typing import Final
 
 from moorage.core.meta import JsonObject, Key
 from moorage.core.secret import SecretText
 from moorage.pocketid.rest.models import Access
+from moorage.pocketid.rest.oidc_clients import Side
 
 from .credentials.secrets import Delete, Discard, Generate, Push
-
-Side = Literal["light", "dark"]
 
 
 class Part(Enum):

@@ -8,9 +8,11 @@ from moorage.core.conditions import Condition
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Failed, Outcome, Stalled, Waiting
 from moorage.core.timestamps import format_timestamp
-from moorage.pocketid.lifecycle.health import checks_of
+from moorage.pocketid.lifecycle.report import checks_of
 from moorage.pocketid.lifecycle.state import BLOCKED
+from moorage.pocketid.oidcclient.registration.authorization import weakened_settings
 from moorage.pocketid.rest.models import CIMD, Client
+from moorage.pocketid.rest.oidc_clients import Side
 from moorage.pocketid.types.client_status import MoveRecord
 from moorage.pocketid.types.references import READY
 from moorage.runtime.spec import Event, Report
@@ -23,8 +25,7 @@ from .credentials.state import Mode, Secrets
 from .credentials.status import status_mark, summary
 from .decide import first_fault
 from .features.decide import logo_url
-from .plans import Part, SetGrant, Side
-from .registration.adoption import weakened_settings
+from .plans import Part, SetGrant
 from .registration.authorization import adopts, denial_reason
 from .registration.moves import move_destination, orphaned
 from .registration.restrictions import consent_of, restrictions_of
@@ -125,13 +126,9 @@ def _retained_events(state: ClientState) -> list[Event]:
         return []
     reason = "that instance and the selected one point to the same server"
     return [
-        Event(
-            "Normal",
-            "ClientRetained",
-            f"client {registration.id} stays at PocketIDInstance {registration.key}: {reason}",
-        )
-        for registration in state.shared_registrations
-        if registration.id
+        Event("Normal", "ClientRetained", f"client {item.id} stays at PocketIDInstance {item.key}: {reason}")
+        for item in state.shared_registrations
+        if item.id
     ]
 
 

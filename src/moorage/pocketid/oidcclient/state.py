@@ -6,17 +6,16 @@ from datetime import datetime
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
-from moorage.core import conditions
-from moorage.core.conditions import Condition
 from moorage.core.meta import JsonObject, Key
 from moorage.core.secret import SecretText
+from moorage.pocketid.lifecycle.state import current_ready
 from moorage.pocketid.rest.models import CIMD, Access, Client, Grant, ScimProvider
 from moorage.pocketid.rest.version import Feature
 from moorage.pocketid.settings import Settings
 from moorage.pocketid.tenancy.selection import is_bound_to
 from moorage.pocketid.types.client_status import MoveRecord
 from moorage.pocketid.types.oidcclient import PocketIDOIDCClient
-from moorage.pocketid.types.references import READY, BoundInstance
+from moorage.pocketid.types.references import BoundInstance
 from moorage.runtime.rules import Unknown
 from moorage.runtime.spec import Event
 
@@ -364,6 +363,7 @@ class ClientState:
         """Registrations still to delete, starting with the previous instance."""
         if not self.registrations:
             return ()
+
         left = {plan for plan in self.done if isinstance(plan, LeaveInstance)}
         if Part.IDENTITY in self.failures and self.done and isinstance(self.done[-1], LeaveInstance):
             left.discard(self.done[-1])
@@ -391,14 +391,6 @@ class ClientState:
         )
 
     @property
-    def previous_ready(self) -> Condition | None:
-        """The stored Ready condition, if it is for this generation."""
-        status = self.client.status
-        if status.observed_generation != self.client.metadata.generation:
-            return None
-        return conditions.find(conditions.from_wire(item.to_wire() for item in status.conditions), READY)
-
-    @property
     def is_without_scim(self) -> bool:
         """Whether this resource can have no provider: none is declared or recorded, and no generation was skipped."""
         status = self.client.status
@@ -407,7 +399,8 @@ class ClientState:
         if self.known_id is None:
             return True
         if status.scim_generation is None:
-            return self.previous_ready is not None and self.previous_ready.is_true
+            ready = current_ready(self.client)
+            return ready is not None and ready.is_true
         return (self.client.metadata.generation or 0) <= status.scim_generation + 1
 
     @property
@@ -466,11 +459,14 @@ class ClientState:
         """The memo for `rule.cached_result`."""
         return {}
 
+    def with_failure(self, plan: Plan, message: str, after: float | None) -> ClientState:
+        return replace(self, failures={**self.failures, plan.part: Failure(message, after)})
+
     def with_events(self, *events: Event) -> ClientState:
         return replace(self, events=(*self.events, *events))
 
-    def with_client(self, client: Client, *, fresh: bool = True, dirty: bool = False) -> ClientState:
+    def with_client(self, client: Client, *, dirty: bool = False) -> ClientState:
         secrets = self.secrets
         if secrets is not None and secrets.server_secrets != client.secrets:
             secrets = replace(secrets, server_secrets=client.secrets)
-        return replace(self, lookup=Found(client, fresh, dirty), secrets=secrets)
+        return replace(self, lookup=Found(client, fresh=True, dirty=dirty), secrets=secrets)

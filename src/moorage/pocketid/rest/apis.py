@@ -49,7 +49,6 @@ class Apis(Caller):
         return api_of(await self.request_json(call))
 
     async def set_api_cimd_access(self, id: str, enabled: bool, permission_ids: Iterable[str]) -> Api:
-        """Set access for metadata-document clients."""
         body = {"enabled": enabled, "permissionIds": sorted(set(permission_ids))}
         return api_of(await self.request_json(Call("set_api_cimd_access", "PUT", f"{_api(id)}/cimd-access", body=body)))
 

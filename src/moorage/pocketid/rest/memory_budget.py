@@ -19,14 +19,6 @@ GROW_PAGE_BELOW: Final = 8 << 20
 FORGOTTEN: Final = "no PocketIDInstance names this address any more"
 
 
-def _nothing() -> None:
-    """Do nothing; the default eviction callback."""
-
-
-def _nobody() -> Mapping[str, set[str]]:
-    return {}
-
-
 @dataclass
 class ServerUsage:
     """Memory used by one server's lists.
@@ -44,7 +36,7 @@ class ServerUsage:
     kept: dict[str, int] = field(default_factory=dict)
     read_bytes: dict[str, int] = field(default_factory=dict)
     refused: str = ""
-    evict: Callable[[], None] = _nothing
+    evict: Callable[[], None] = lambda: None
 
     @property
     def weight(self) -> int:
@@ -96,7 +88,7 @@ class MemoryBudget:
     """The process-wide budget. `users` maps each URL to the namespaces with a Ready instance for it."""
 
     limit: int = LIMIT
-    users: Callable[[], Mapping[str, set[str]]] = _nobody
+    users: Callable[[], Mapping[str, set[str]]] = dict
     servers: dict[str, ServerUsage] = field(default_factory=dict)
 
     def of(self, url: str) -> ServerUsage:

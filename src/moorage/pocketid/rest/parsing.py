@@ -28,11 +28,7 @@ from .models import (
 )
 
 _CREATED_SECRET: Final = "createdSecret"  # noqa: S105 -- the name of a member
-
-
-@cache
-def _adapter(model: type) -> TypeAdapter[Any]:
-    return TypeAdapter(model)
+_adapter: Final = cache(TypeAdapter[Any])
 
 
 def _parse[T](model: type[T], body: Any) -> T:

@@ -184,7 +184,7 @@ class Caller:
         except HttpError as error:
             where = host_port(server.host, server.port)
             raise Unreachable(call.request, redact(_cause(error, where), self._hidden(call))) from None
-        self._note_date(response.headers.get("date"))
+        self.date = _parse_date(response.headers.get("date") or "") or self.date
         weight = decoded_size(response.body)
         if weight > MAX_DECODED_SIZE:
             raise TooLarge(
@@ -217,9 +217,6 @@ class Caller:
         if call.session is not None:
             return (("Authorization", f"Bearer {call.session.reveal()}"),)
         return (("X-API-Key", self._server.api_key.reveal()),)
-
-    def _note_date(self, text: str | None) -> None:
-        self.date = _parse_date(text or "") or self.date
 
     def _hidden(self, call: Call) -> set[str]:
         """Return the values to redact: the key, the session and all longer strings in the request."""

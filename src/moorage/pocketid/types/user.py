@@ -217,3 +217,12 @@ KIND: Final = Kind(
     categories=CATEGORIES,
     columns=(READY_COLUMN, Column("User ID", "string", ".status.userID"), REASON_COLUMN, HEALTH_COLUMN, AGE_COLUMN),
 )
+
+
+def token_location(user: PocketIDUser, key: ApiKey) -> tuple[str, str]:
+    """Return the Secret name and data key."""
+    return (
+        (key.secret_ref.name, key.secret_ref.key)
+        if key.secret_ref
+        else (f"{user.metadata.name}-{key.name}-key", "token")
+    )

@@ -8,7 +8,7 @@ from typing import Final
 from moorage.core import names
 from moorage.core.meta import JsonObject
 from moorage.pocketid.types.references import ALLOW_WEAKER
-from moorage.pocketid.types.user import ADOPT, DATA_SUFFIX, DELETE, KIND, PocketIDUser
+from moorage.pocketid.types.user import ADOPT, DATA_SUFFIX, DELETE, KIND, PocketIDUser, token_location
 from moorage.pocketid.validation import (
     Check,
     admission,
@@ -38,7 +38,7 @@ def secrets(user: PocketIDUser, _review: Review) -> Iterator[Finding]:
     for index, key in enumerate(user.spec.api_keys or ()):
         path = f"spec.apiKeys[{index}]"
         ref = key.secret_ref
-        name, entry = (ref.name, ref.key) if ref else (f"{user.metadata.name}-{key.name}-key", "token")
+        name, entry = token_location(user, key)
         if names.dns1123_subdomain(name):
             yield invalid(
                 f"{path}.name", key.name, f"results in {name}, which is not a valid Secret name; set secretRef"

@@ -13,30 +13,18 @@ from moorage.pocketid.lifecycle.apply import create_object, delete_object, perfo
 from moorage.pocketid.lifecycle.client_factory import server_cache
 from moorage.pocketid.lifecycle.observe import conflict_message
 from moorage.pocketid.lifecycle.removal import Remover
-from moorage.pocketid.lifecycle.state import REFUSED_POLL, Delete, RequestFailure
+from moorage.pocketid.lifecycle.state import REFUSED_POLL, Delete, RequestFailure, SetClaims
 from moorage.pocketid.rest.client import PocketID
 from moorage.pocketid.rest.errors import AlreadyExists, NotFound, ServerFailed
 from moorage.pocketid.rest.models import User
-from moorage.pocketid.types.user import ApiKey
+from moorage.pocketid.types.user import ApiKey, token_location
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 
 from .authorization import was_created_here
-from .keys import KeySecret, StoredKey, described, encoded, expiry_of, manifest, parse_key_secret, token_location
+from .keys import KeySecret, StoredKey, described, encoded, expiry_of, manifest, parse_key_secret
 from .observe import EXTERNAL_KIND
-from .state import (
-    Create,
-    CreateKey,
-    CreateLink,
-    DeleteKey,
-    FindKeys,
-    Plan,
-    SetClaims,
-    Update,
-    UserState,
-    WriteData,
-    WriteKeys,
-)
+from .state import Create, CreateKey, CreateLink, DeleteKey, FindKeys, Plan, Update, UserState, WriteData, WriteKeys
 
 
 async def apply(ctx: ReconcileContext, state: UserState, plan: Plan) -> UserState:
@@ -73,13 +61,8 @@ async def _apply_plan(ctx: ReconcileContext, state: UserState, plan: Plan) -> Us
         case SetClaims(id, claims):
             response = await client.update_user_custom_claims(id, claims)
             assert state.found is not None
-            return record_update(
-                EXTERNAL_KIND,
-                state,
-                users,
-                replace(state.found, claims=response),
-                f"set claims of user {state.found.username!r}",
-            )
+            result = replace(state.found, claims=response)
+            return record_update(EXTERNAL_KIND, state, users, result, f"set claims of user {result.username!r}")
         case CreateLink(id, until):
             link = await client.create_one_time_access_token(id, datetime.fromisoformat(until) - state.now)
             return replace(state, link=link)
@@ -162,7 +145,7 @@ async def _delete_key(state: UserState, client: PocketID, user: str, id: str) ->
 def _counted(state: UserState, operation: Literal["created", "deleted"]) -> None:
     instance = state.binding.instance
     if instance is not None:
-        metrics.record_key_operation(instance.namespace, instance.name, operation)
+        metrics.API_KEYS.labels(instance.namespace, instance.name, operation).inc()
 
 
 async def _try_to_write_keys(ctx: ReconcileContext, state: UserState, plan: WriteKeys) -> UserState:
@@ -227,17 +210,8 @@ def _with_declared_keys(state: UserState, key_secret: KeySecret) -> KeySecret:
             data |= encoded([(entry, result.token.reveal())])
             replaced = (before.id,) if before else ()
             ends = (result.key.expires_at or expiry_of(key, state.now)).isoformat()
-            held.append(
-                StoredKey(
-                    key.name,
-                    result.key.id,
-                    entry,
-                    ends,
-                    state.now.isoformat(timespec="seconds"),
-                    key.expires_at or "",
-                    former + replaced,
-                )
-            )
+            made = state.now.isoformat(timespec="seconds")
+            held.append(StoredKey(key.name, result.key.id, entry, ends, made, key.expires_at or "", former + replaced))
         elif before is not None:
             held.append(replace(before, former=former))
 

@@ -14,18 +14,16 @@ from moorage.runtime.spec import Caches, ControllerSpec, Index, Watch, by_index,
 
 from .apply import apply
 from .decide import decide
-from .observe import KEYS_BY_USER, observe, owner_of_keys
+from .observe import KEYS_BY_USER, PROFILE_FIELDS, observe, owner_of_keys
 from .report import report
 from .state import Plan, UserState
-
-_VALUES: Final = ("username", "firstName", "lastName", "email", "displayName")
 
 
 def _secrets_of(user: JsonObject) -> Iterable[JsonObject]:
     spec = user["spec"]
     if spec.get("userInfoSecretRef"):
         yield {"name": spec["userInfoSecretRef"]["name"]}
-    for name in _VALUES:
+    for name in PROFILE_FIELDS:
         source = (spec.get(name) or {}).get("valueFrom") or {}
         if secret := source.get("secretKeyRef", source).get("name"):
             yield {"name": secret}

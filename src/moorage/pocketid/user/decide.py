@@ -8,7 +8,11 @@ from typing import Final
 
 from moorage.core.outcome import Done, Outcome, Stalled, Waiting
 from moorage.core.timestamps import format_timestamp
-from moorage.pocketid.lifecycle.claims import MANAGED_CLAIMS, record_new_claims, remaining_claims
+from moorage.pocketid.lifecycle.claims import (
+    MANAGED_CLAIMS,
+    claims_are_exact,
+    remove_undeclared_claims,
+)
 from moorage.pocketid.lifecycle.deletion import (
     check_unrecorded_create,
     delete_external,
@@ -28,7 +32,7 @@ from moorage.pocketid.lifecycle.rules import (
     record_binding,
     record_ownership,
 )
-from moorage.pocketid.lifecycle.state import REFUSED_POLL, PatchStatus
+from moorage.pocketid.lifecycle.state import REFUSED_POLL, PatchStatus, SetClaims
 from moorage.pocketid.rest.models import STATIC_KEY_OWNER, User, nfc
 from moorage.pocketid.restrictions import RESTRICTION_KEPT
 from moorage.pocketid.types.references import ALLOW_WEAKER
@@ -49,7 +53,7 @@ from .decide_keys import (
 )
 from .keys import encoded
 from .retention import new_mark, without_marks
-from .state import Create, CreateLink, Plan, SetClaims, Update, UserState, WriteData
+from .state import Create, CreateLink, Plan, Update, UserState, WriteData
 
 LINK_LIFE: Final = timedelta(minutes=60)
 
@@ -179,18 +183,6 @@ def drifted(state: UserState) -> tuple[str, ...]:
     return tuple(name for name in state.managed if differs(name))
 
 
-def claims_are_exact(state: UserState) -> Decision[Plan]:
-    user = state.found
-    if user is None:
-        return None
-    if record := record_new_claims(state.resource):
-        return record
-
-    if tuple(sorted(user.claims, key=lambda item: item.key)) == state.claims:
-        return None
-    return SetClaims(user.id, state.claims)
-
-
 def create_login_link(state: UserState) -> Decision[Plan]:
     user = state.found
     end = state.link_until
@@ -268,13 +260,6 @@ def revoke_undeclared_keys(state: UserState) -> Decision[Plan]:
     return revoke_stray_keys(state)
 
 
-def remove_undeclared_claims(state: UserState) -> Decision[Plan]:
-    user = state.found
-    assert user is not None
-    remaining = remaining_claims(user.claims, state.claims)
-    return None if remaining == user.claims else SetClaims(user.id, remaining)
-
-
 WITHDRAWN: Final[tuple[Rule[UserState, Plan], ...]] = (
     revoke_undeclared_keys,
     record_disabling,
@@ -335,11 +320,8 @@ def retain_user(state: UserState) -> Decision[Plan]:
     events = [_retention_event(state)]
     if state.key_failure:
         which = ", ".join(sorted(state.live_keys)) or state.pending_mark
-        events.append(
-            Event(
-                "Warning", "LeftBehind", f"API keys {which} remain; delete them manually: {state.key_failure.message}"
-            )
-        )
+        message = f"API keys {which} remain; delete them manually: {state.key_failure.message}"
+        events.append(Event("Warning", "LeftBehind", message))
     return Finalized((*state.events, *events))
 
 

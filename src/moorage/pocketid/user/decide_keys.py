@@ -7,9 +7,9 @@ disabled user is never enabled for that.
 from moorage.pocketid.lifecycle.rules import Decision, client_is_available, instance_is_ready, outcome_of
 from moorage.pocketid.lifecycle.state import PatchStatus
 from moorage.pocketid.tenancy.authorization import marker_for_uid
+from moorage.pocketid.types.user import token_location
 
 from .authorization import denial_reason
-from .keys import token_location
 from .state import CreateKey, DeleteKey, FindKeys, Plan, UserState, WriteKeys
 
 

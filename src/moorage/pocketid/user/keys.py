@@ -3,13 +3,13 @@
 import base64
 import json
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import asdict, dataclass, field, replace
 from datetime import datetime, timedelta
-from typing import Any, Final
+from typing import Final
 
 from moorage.core.meta import JsonObject, annotations_of, controlled_by, owner_reference, ref_of
 from moorage.pocketid.types.references import GROUP, MANAGED_BY, OPERATOR
-from moorage.pocketid.types.user import ApiKey, PocketIDUser
+from moorage.pocketid.types.user import ApiKey, PocketIDUser, token_location
 
 RECORD: Final = f"{GROUP}/api-keys"
 """Annotation with the user ID and each `StoredKey` as JSON. It contains no tokens."""
@@ -55,15 +55,6 @@ class KeySecret:
     def get(self, name: str) -> StoredKey | None:
         found = next((item for item in self.held if item.name == name), None)
         return found if found is not None and self.data.get(found.entry) else None
-
-
-def token_location(user: PocketIDUser, key: ApiKey) -> tuple[str, str]:
-    """Return the Secret name and data key."""
-    return (
-        (key.secret_ref.name, key.secret_ref.key)
-        if key.secret_ref
-        else (f"{user.metadata.name}-{key.name}-key", "token")
-    )
 
 
 def parse_key_secret(secret: JsonObject, *, foreign: bool) -> KeySecret:
@@ -152,13 +143,9 @@ def ids_of(user: PocketIDUser, key_secrets: Iterable[KeySecret]) -> frozenset[st
 
 def manifest(user: PocketIDUser, key_secret: KeySecret) -> JsonObject:
     kept = {item.entry: key_secret.data[item.entry] for item in key_secret.held if item.entry in key_secret.data}
-    record = {"user": key_secret.user, "keys": [_written(item) for item in key_secret.held]}
+    record = {"user": key_secret.user, "keys": [asdict(item) for item in key_secret.held]}
     annotations = {RECORD: json.dumps(record, sort_keys=True, separators=(",", ":"))}
     return secret(user, key_secret.secret, kept, annotations)
-
-
-def _written(held: StoredKey) -> dict[str, Any]:
-    return {name: getattr(held, name) for name in ("name", "id", "entry", "ends", "made", "declared_end", "former")}
 
 
 def secret(user: PocketIDUser, name: str, data: Mapping[str, str], annotations: Mapping[str, str]) -> JsonObject:

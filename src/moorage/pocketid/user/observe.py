@@ -27,21 +27,21 @@ from moorage.pocketid.rest.client import PocketID
 from moorage.pocketid.rest.errors import PocketIDError
 from moorage.pocketid.rest.models import STATIC_KEY_OWNER, User
 from moorage.pocketid.settings import settings
-from moorage.pocketid.types.user import DATA_SUFFIX, KIND, PocketIDUser, Value
+from moorage.pocketid.types.user import DATA_SUFFIX, KIND, PocketIDUser, Value, token_location
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.late_requests import AWAITING_LATE_REQUESTS
 from moorage.runtime.spec import Finalized
 
 from .authorization import denial_reason, was_created_here
 from .decide import decide
-from .keys import RECORD, KeySecret, ids_of, parse_key_secret, supplies_tokens, token_location, with_inherited_keys
+from .keys import RECORD, KeySecret, ids_of, parse_key_secret, supplies_tokens, with_inherited_keys
 from .state import UserState, Values
 
 KEYS_BY_USER: Final = "pocketid-key-secret-by-user"
 EXTERNAL_KIND: Final = ExternalKind(
     KIND, "user", "User", "userID", lambda lists: lists.users, "username", abandoning_policy="Orphan"
 )
-_WIRE: Final = ("username", "firstName", "lastName", "email", "displayName")
+PROFILE_FIELDS: Final = ("username", "firstName", "lastName", "email", "displayName")
 
 
 def owner_of_keys(secret: JsonObject) -> Iterator[str]:
@@ -213,7 +213,7 @@ def _values(ctx: ReconcileContext, user: PocketIDUser) -> Values | str:
 
     found: dict[str, str | None] = {}
     given = (spec.username, spec.first_name, spec.last_name, spec.email, spec.display_name)
-    for name, value in zip(_WIRE, given, strict=True):
+    for name, value in zip(PROFILE_FIELDS, given, strict=True):
         if value is None or not value.to_wire():  # pocket-id-operator allows {} for an unset value
             found[name] = (data_text(info, name) or None) if info is not None else None
             continue
@@ -221,7 +221,7 @@ def _values(ctx: ReconcileContext, user: PocketIDUser) -> Values | str:
         if reason:
             return f"spec.{name}: {reason}"
 
-    username, first, last, email, display = (found[name] for name in _WIRE)
+    username, first, last, email, display = (found[name] for name in PROFILE_FIELDS)
     return Values(username or user.metadata.name, first, last, email, display)
 
 

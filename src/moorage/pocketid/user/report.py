@@ -8,10 +8,10 @@ from moorage.core.outcome import Outcome
 from moorage.pocketid.lifecycle.claims import MANAGED_CLAIMS, managed_claim_keys
 from moorage.pocketid.lifecycle.report import SHARED_EVENTS, SHARED_REASONS, build_report, optional_timestamp
 from moorage.pocketid.types.references import READY
+from moorage.pocketid.types.user import token_location
 from moorage.runtime.spec import Event, Report
 
 from .authorization import denial_reason
-from .keys import token_location
 from .state import UserState
 
 REASONS: Final = {

@@ -11,14 +11,14 @@ from typing import Any, Final
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 from moorage.core.timestamps import format_timestamp
-from moorage.pocketid.lifecycle.claims import desired_claims
+from moorage.pocketid.lifecycle.claims import desired_claims, sorted_claims
 from moorage.pocketid.lifecycle.state import ExternalResourceState, RequestFailure, SharedPlan
 from moorage.pocketid.rest.models import Claim, CreatedApiKey, User, nfc
 from moorage.pocketid.restrictions import Consent, Restriction
 from moorage.pocketid.tenancy.authorization import initial_name, ownership_marker
-from moorage.pocketid.types.user import DATA_SUFFIX, DELETE, ApiKey, PocketIDUser
+from moorage.pocketid.types.user import DATA_SUFFIX, DELETE, ApiKey, PocketIDUser, token_location
 
-from .keys import KeySecret, StoredKey, encoded, is_due, secret, token_location
+from .keys import KeySecret, StoredKey, encoded, is_due, secret
 from .retention import DISABLED_FOR, is_return, mark_of, without_marks
 
 PLACEHOLDER: Final = "placeholder.local"
@@ -51,12 +51,6 @@ class Create:
 class Update:
     id: str
     members: tuple[str, ...]
-
-
-@dataclass(frozen=True, slots=True)
-class SetClaims:
-    id: str
-    claims: tuple[Claim, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,7 +94,7 @@ class DeleteKey:
     id: str
 
 
-Plan = SharedPlan | Create | Update | SetClaims | CreateLink | WriteData | CreateKey | WriteKeys | FindKeys | DeleteKey
+Plan = SharedPlan | Create | Update | CreateLink | WriteData | CreateKey | WriteKeys | FindKeys | DeleteKey
 
 
 @dataclass(frozen=True)
@@ -236,7 +230,7 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
         claims = without_marks(desired_claims(self.resource, present))
         if self.own_mark and self.is_enabled_by_return:
             claims = (*claims, self.own_mark)
-        return tuple(sorted(claims, key=lambda item: item.key))
+        return sorted_claims(claims)
 
     @cached_property
     def managed(self) -> dict[str, Any]:

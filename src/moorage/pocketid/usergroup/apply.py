@@ -6,14 +6,14 @@ from functools import partial
 from moorage.pocketid.lifecycle.apply import create_object, delete_object, perform, record_update
 from moorage.pocketid.lifecycle.client_factory import server_cache
 from moorage.pocketid.lifecycle.removal import Remover
-from moorage.pocketid.lifecycle.state import Delete
+from moorage.pocketid.lifecycle.state import Delete, SetClaims
 from moorage.pocketid.rest.client import PocketID
 from moorage.pocketid.rest.errors import AlreadyExists
 from moorage.pocketid.rest.models import Group
 from moorage.runtime.context import ReconcileContext
 
 from .observe import EXTERNAL_KIND
-from .state import Create, GroupState, Plan, Rename, SetClaims, SetMembers
+from .state import Create, GroupState, Plan, Rename, SetMembers
 
 
 async def apply(ctx: ReconcileContext, state: GroupState, plan: Plan) -> GroupState:
@@ -35,13 +35,8 @@ async def _apply_plan(ctx: ReconcileContext, state: GroupState, plan: Plan) -> G
         case SetClaims(id, claims):
             response = await client.update_user_group_custom_claims(id, claims)
             assert state.found is not None
-            return record_update(
-                EXTERNAL_KIND,
-                state,
-                groups,
-                replace(state.found, claims=response),
-                f"set claims of group {state.name!r}",
-            )
+            result = replace(state.found, claims=response)
+            return record_update(EXTERNAL_KIND, state, groups, result, f"set claims of group {state.name!r}")
         case SetMembers(id, users):
             result = await client.update_user_group_users(id, users)
             return record_update(EXTERNAL_KIND, state, groups, result, f"set members of group {state.name!r}")

@@ -65,7 +65,7 @@ def _of_user(user: JsonObject, caches: Caches) -> Iterable[Key]:
 def _report_with_metrics(state: GroupState, outcome: Outcome) -> Report:
     result = report(state, outcome)
     if (count := result.status.get("totalUserCount")) is not None:
-        metrics.members(state.resource.key, count)
+        metrics.MEMBERS.set(state.resource.key, count)
     return result
 
 

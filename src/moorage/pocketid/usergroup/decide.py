@@ -5,7 +5,11 @@ from typing import Final
 
 from moorage.core.listing import join_limited
 from moorage.core.outcome import Outcome, Waiting
-from moorage.pocketid.lifecycle.claims import MANAGED_CLAIMS, record_new_claims, remaining_claims
+from moorage.pocketid.lifecycle.claims import (
+    MANAGED_CLAIMS,
+    claims_are_exact,
+    remove_undeclared_claims,
+)
 from moorage.pocketid.lifecycle.deletion import (
     before_deletion,
     delete_external,
@@ -28,7 +32,7 @@ from moorage.pocketid.types.usergroup import CLIENT_FINALIZER, CLIENT_NOT_FOUND
 from moorage.runtime.spec import Event, Finalized
 
 from .admission import limits
-from .state import Create, GroupState, Plan, Rename, SetClaims, SetMembers
+from .state import Create, GroupState, Plan, Rename, SetMembers
 
 OWNERSHIP: Final = OwnershipProof("group", "groupID", attrgetter("friendly_name"))
 
@@ -50,18 +54,13 @@ def directory_agrees(state: GroupState) -> Decision[Plan]:
     group = state.found
     if group is None or not group.ldap_id:
         return None
-    wrong = [
-        name
-        for name, differs in (
-            ("name", group.name != state.name),
-            (
-                "friendlyName",
-                state.resource.spec.friendly_name is not None and group.friendly_name != state.friendly_name,
-            ),
-            ("users", not state.members <= (group.users or frozenset())),
-        )
-        if differs
-    ]
+    declares_friendly_name = state.resource.spec.friendly_name is not None
+    differs = {
+        "name": group.name != state.name,
+        "friendlyName": declares_friendly_name and group.friendly_name != state.friendly_name,
+        "users": not state.members <= (group.users or frozenset()),
+    }
+    wrong = [name for name in differs if differs[name]]
     if not wrong:
         return None
     fields = ", ".join(f"spec.{name}" for name in wrong)
@@ -74,18 +73,6 @@ def names_are_current(state: GroupState) -> Decision[Plan]:
     if group is None or group.ldap_id or (group.name, group.friendly_name) == (state.name, state.friendly_name):
         return None
     return Rename(group.id, state.name, state.friendly_name)
-
-
-def claims_are_exact(state: GroupState) -> Decision[Plan]:
-    group = state.found
-    if group is None:
-        return None
-    if record := record_new_claims(state.resource):
-        return record
-
-    if tuple(sorted(group.claims, key=lambda item: item.key)) == state.claims:
-        return None
-    return SetClaims(group.id, state.claims)
 
 
 def record_new_members(state: GroupState) -> Decision[Plan]:
@@ -157,13 +144,6 @@ def remove_undeclared_members(state: GroupState) -> Decision[Plan]:
         return None
     remaining = group.users & _desired_members(state)
     return None if remaining == group.users else SetMembers(group.id, remaining)
-
-
-def remove_undeclared_claims(state: GroupState) -> Decision[Plan]:
-    group = state.found
-    assert group is not None
-    remaining = remaining_claims(group.claims, state.claims)
-    return None if remaining == group.claims else SetClaims(group.id, remaining)
 
 
 WITHDRAWN: Final[tuple[Rule[GroupState, Plan], ...]] = (

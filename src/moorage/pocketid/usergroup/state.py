@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from functools import cached_property
 
-from moorage.pocketid.lifecycle.claims import desired_claims
+from moorage.pocketid.lifecycle.claims import desired_claims, sorted_claims
 from moorage.pocketid.lifecycle.state import ExternalResourceState, SharedPlan
 from moorage.pocketid.rest.models import Claim, Group, nfc
 from moorage.pocketid.tenancy.listed_clients import Unresolved
@@ -27,12 +27,6 @@ class Rename:
 
 
 @dataclass(frozen=True, slots=True)
-class SetClaims:
-    id: str
-    claims: tuple[Claim, ...]
-
-
-@dataclass(frozen=True, slots=True)
 class SetMembers:
     """Replace all members. `users` includes the unmanaged ones."""
 
@@ -40,7 +34,7 @@ class SetMembers:
     users: frozenset[str]
 
 
-Plan = SharedPlan | Create | Rename | SetClaims | SetMembers
+Plan = SharedPlan | Create | Rename | SetMembers
 
 
 @dataclass(frozen=True)
@@ -76,7 +70,7 @@ class GroupState(ExternalResourceState[PocketIDUserGroup, Group]):
     @cached_property
     def claims(self) -> tuple[Claim, ...]:
         present = self.found.claims if self.found else ()
-        return tuple(sorted(desired_claims(self.resource, present), key=lambda item: item.key))
+        return sorted_claims(desired_claims(self.resource, present))
 
     @property
     def managed_members(self) -> frozenset[str]:

@@ -25,10 +25,9 @@ from . import ldap, merging
 from .children import selector
 from .edits import hold_warnings, host_edits
 from .environment import RESERVED_VARIABLES, passkey_variable
-from .newer_fields import too_new_for
 from .pods import CONTAINER, desired_env
 from .security import root_warnings
-from .server_settings import startup_errors, unsupported_image
+from .server_settings import startup_errors, too_new_for, unsupported_image
 
 _MODES: Final = ("ReadOnlyMany", "ReadWriteMany", "ReadWriteOnce", "ReadWriteOncePod")
 _PASSKEY_SETTINGS: Final = ("allowSyncedPasskeys", "authenticatorAttachment", "userVerification")
@@ -207,9 +206,7 @@ def _set_in_pod(template: JsonObject | None) -> Iterator[str]:
 
 
 def _items_at(template: JsonObject | None, *path: str) -> Iterator[tuple[str, Any]]:
-    node: Any = template
-    for name in path:
-        node = node.get(name) if isinstance(node, dict) else None
+    node = value_at(template, *path)
     yield from (node.items() if isinstance(node, dict) else ())
 
 
@@ -256,15 +253,11 @@ def _changed(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
     yield from hold_warnings(old, instance)
     yield from map(str, host_edits(old, instance))
     yield from _volume_changed(spec.volume, before.volume)
-    if _differs(spec, before):
+    if before.encryption_key is not None and spec.encryption_key != before.encryption_key:
         yield (
             "spec.encryptionKey: the data is encrypted with the previous key, which the server keeps using; the"
             " status explains how to change it"
         )
-
-
-def _differs(spec: Spec, before: Spec) -> bool:
-    return before.encryption_key is not None and spec.encryption_key != before.encryption_key
 
 
 def _volume_changed(desired: Persistence, before: Persistence) -> Iterator[FieldError]:
@@ -277,11 +270,8 @@ def _volume_changed(desired: Persistence, before: Persistence) -> Iterator[Field
     for name, now, then in fixed:
         if now != then:
             shown = list(now) if isinstance(now, tuple) else now
-            yield invalid(
-                f"spec.persistence.{name}",
-                shown,
-                "cannot change once the volume exists; use your own claim in existingClaim",
-            )
+            detail = "cannot change once the volume exists; use your own claim in existingClaim"
+            yield invalid(f"spec.persistence.{name}", shown, detail)
     try:
         shrinks = parse_quantity(str(desired.size)) < parse_quantity(str(before.size))
     except ValueError:

@@ -1,11 +1,12 @@
-"""Names, labels and ownership of a deployed instance's children.
+"""Kinds, names, labels and ownership of a deployed instance's children.
 
 The volume and encryption key may outlive the instance, so labels identify them instead of a controller reference.
 """
 
 from typing import Final
 
-from moorage.core.meta import JsonObject, Ref, controller_of, owner_reference, owners_of
+from moorage.core.meta import JsonObject, Ref, ResourceType, controller_of, owner_reference, owners_of
+from moorage.kube.resources import DEPLOYMENTS, PVCS, SECRETS, SERVICES, STATEFUL_SETS
 from moorage.pocketid.types.instance import KIND, PocketIDInstance
 from moorage.pocketid.types.references import MANAGED_BY, OPERATOR
 
@@ -13,6 +14,8 @@ ENCRYPTION_KEY: Final = "-held-encryption-key"
 SETTINGS: Final = "-settings"
 DATA: Final = "-data"
 NAME_LABEL: Final = {"app.kubernetes.io/name": "pocket-id"}
+HTTP_ROUTES: Final = ResourceType("gateway.networking.k8s.io", "v1", "HTTPRoute", "httproutes")
+KINDS: Final = {rt.kind: rt for rt in (SECRETS, PVCS, SERVICES, DEPLOYMENTS, STATEFUL_SETS, HTTP_ROUTES)}
 
 
 def name_of(instance: PocketIDInstance, suffix: str = "") -> str:

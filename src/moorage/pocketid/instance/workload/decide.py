@@ -26,10 +26,9 @@ from moorage.runtime.ownership import name_conflict_advice
 from moorage.runtime.projection import rolled_out
 
 from . import pods, render
-from .children import DATA, ENCRYPTION_KEY, SETTINGS, is_being_collected, is_retained_by, name_of
+from .children import DATA, ENCRYPTION_KEY, KINDS, SETTINGS, is_being_collected, is_retained_by, name_of
 from .environment import CERTIFICATE, PRIVATE_KEY, Reference, env_secret_refs, references, secrets
 from .holds import held_change_of
-from .kinds import KINDS
 from .merging import TemplateError
 from .server_settings import startup_errors
 from .takeover import (

@@ -9,22 +9,21 @@ from typing import Final
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.core.remote_errors import redact
 from moorage.kube.errors import NotFound
-from moorage.kube.resources import DEPLOYMENTS, PODS, PVCS, SECRETS, SERVICES, STATEFUL_SETS
+from moorage.kube.resources import CONFIG_MAPS, DEPLOYMENTS, PODS, PVCS, SECRETS, SERVICES, STATEFUL_SETS
 from moorage.pocketid.instance.state import WorkloadState
 from moorage.pocketid.lifecycle.client_factory import data_text
 from moorage.pocketid.settings import settings
 from moorage.pocketid.types.instance import KEY_SUFFIX, PocketIDInstance
+from moorage.pocketid.types.named_objects import named_objects
 from moorage.pocketid.types.value_sources import secret_of
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.failures.pod_failures import SERVING
 from moorage.runtime.failures.workload_failures import workload_failures
 from moorage.runtime.projection import rolled_out
 
-from .children import DATA, ENCRYPTION_KEY, SETTINGS, name_of, selector
+from .children import DATA, ENCRYPTION_KEY, HTTP_ROUTES, KINDS, SETTINGS, name_of, selector
 from .claims import controlled_claims
 from .environment import env_secret_refs, references
-from .kinds import HTTP_ROUTES, KINDS
-from .pod_inputs import missing_pod_inputs
 from .render import route_name
 
 OPTIONAL_TYPES: Final = (DEPLOYMENTS, SERVICES, PVCS)
@@ -79,6 +78,32 @@ def referenced_secrets(instance: PocketIDInstance) -> set[str]:
     key = instance.spec.encryption_key
     ref = secret_of(key.value_from) if key is not None else None
     return found | {ref.name} if ref is not None else found
+
+
+async def missing_pod_inputs(ctx: ReconcileContext, instance: PocketIDInstance) -> tuple[str, ...]:
+    """Return an error message for each missing Secret, ConfigMap or key that the pod reads itself.
+
+    The old pod stops first, so a missing one is an outage.
+    """
+    spec = dict(instance.spec.to_wire())
+    if ctx.cache.get(SECRETS, Key(instance.metadata.namespace, name_of(instance, ENCRYPTION_KEY))):
+        spec.pop("encryptionKey", None)  # the pod gets the held key, whatever this field names
+
+    errors = []
+    for item in named_objects(spec):
+        # The operator copies the Secrets of all other fields, and checks them when it does.
+        read_by_pod = item.kind == "ConfigMap" or item.path.startswith(("spec.env[", "spec.podTemplate."))
+        if item.optional or not read_by_pod:
+            continue
+
+        rt = SECRETS if item.kind == "Secret" else CONFIG_MAPS
+        found = await _found(ctx, rt, Key(instance.metadata.namespace, item.name))
+        if found is None:
+            errors.append(f'{item.path}: {item.kind} "{item.name}" does not exist; create it, or correct the name')
+        elif item.key and item.key not in (found.get("data") or {}):
+            errors.append(f'{item.path}: {item.kind} "{item.name}" has no key "{item.key}"; add it')
+
+    return tuple(errors)
 
 
 async def _found(ctx: ReconcileContext, rt: ResourceType, key: Key) -> JsonObject | None:

@@ -1,4 +1,4 @@
-"""Find the environment variables that make Pocket-ID exit at startup.
+"""Find the settings that Pocket-ID would ignore, or that make it exit at startup.
 
 The rules follow the validation in Pocket-ID 2.14, or in 2.19 for the variables that it added. Where a rule is only
 approximated, it accepts more than the server.
@@ -11,8 +11,9 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from moorage.pocketid.rest.version import OLDEST, TOO_NEW, Version
-from moorage.pocketid.types.instance import PocketIDInstance
-from moorage.schema.fielderror import FieldError, invalid, required
+from moorage.pocketid.types.instance import PocketIDInstance, Spec
+from moorage.pocketid.types.instance_deployment import EmailNotifications
+from moorage.schema.fielderror import FieldError, forbidden, invalid, required
 
 from .environment import variables
 from .pods import REFERENCE, desired_env
@@ -172,6 +173,25 @@ def unsupported_image(image: str) -> str:
         f"spec.image: Pocket-ID {version.text} is not supported: the version must be at least {oldest} and"
         f" below {too_new}; set another tag"
     )
+
+
+def too_new_for(image: str, spec: Spec) -> Iterator[FieldError]:
+    """Yield an error for each field in use that the image's version would ignore, since several restrict access.
+
+    A tag without a minor version, such as `v2`, is assumed to be new enough.
+    """
+    version = Version.of_image(image)
+    if version.number is None or version.number >= (2, 19, 0):
+        return
+
+    email = spec.email_notifications or EmailNotifications()
+    fields = {
+        "spec.emailNotifications.loginNotificationMode": email.login_notification_mode,
+        "spec.emailNotifications.verificationMode": email.verification_mode,
+        "spec.outboundAllowedHosts": spec.outbound_allowed_hosts,
+    }
+    detail = f"needs Pocket-ID 2.19, and {version.text} would ignore it; set a newer spec.image, or remove the field"
+    yield from (forbidden(path, detail) for path, value in fields.items() if value is not None)
 
 
 def startup_errors(instance: PocketIDInstance) -> Iterator[FieldError]:

@@ -105,4 +105,4 @@ def _on_volume(path: str, volume: Volume) -> str:
 
 def _digest(text: str) -> str:
     """An address may come from a Secret, so messages show only a digest."""
-    return content_hash({"address": text.encode()})[:8]
+    return content_hash({"address": text.encode()})

@@ -8,8 +8,7 @@ from moorage.pocketid.instance.state import InstanceState, WorkloadState
 from moorage.pocketid.rest.version import Version
 from moorage.pocketid.types.instance import DOWNGRADE
 
-from .newer_fields import too_new_for
-from .server_settings import unsupported_image
+from .server_settings import too_new_for, unsupported_image
 from .takeover import running_image
 
 

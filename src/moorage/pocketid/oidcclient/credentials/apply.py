@@ -2,6 +2,7 @@
 
 import contextlib
 from dataclasses import replace
+from typing import TypeGuard
 
 from moorage.core.meta import JsonObject, Key
 from moorage.core.timestamps import format_timestamp
@@ -158,16 +159,14 @@ def _record_rotation(state: ClientState, before: Secrets, created: NewSecret | N
 
 
 async def _delete_credentials(ctx: ReconcileContext, state: ClientState, name: str) -> ClientState:
+    def is_named(secret: JsonObject | None) -> TypeGuard[JsonObject]:
+        return secret is not None and secret["metadata"]["name"] == name
+
     credentials = state.credentials
-    for secret in (credentials.live, credentials.former):
-        if secret is not None and secret["metadata"]["name"] == name:
-            await ctx.delete(SECRETS, secret)
-    live = None if credentials.live is not None and credentials.live["metadata"]["name"] == name else credentials.live
-    former = (
-        None
-        if credentials.former is not None and credentials.former["metadata"]["name"] == name
-        else credentials.former
-    )
+    for secret in filter(is_named, (credentials.live, credentials.former)):
+        await ctx.delete(SECRETS, secret)
+
+    live, former = (None if is_named(secret) else secret for secret in (credentials.live, credentials.former))
     message = Event("Normal", "SecretDeleted", f"deleted credentials Secret {name}, which is no longer needed")
     return replace(state, credentials=replace(credentials, live=live, former=former)).with_events(message)
 

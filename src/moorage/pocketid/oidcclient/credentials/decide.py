@@ -74,12 +74,8 @@ def lock_scheduled_rotation(state: ClientState) -> Decision:
 
     The spacing is rechecked under the lock, because clients that are due together all observed it as elapsed.
     """
-    if (
-        state.instance is None
-        or not state.instance.min_spacing
-        or state.secrets is None
-        or LockRotation() in state.done
-    ):
+    has_spacing = state.instance is not None and state.instance.min_spacing
+    if not has_spacing or state.secrets is None or LockRotation() in state.done:
         return None
     return LockRotation() if trigger(state.secrets) is Trigger.SCHEDULED else None
 
@@ -102,11 +98,8 @@ def next_secret_step(state: ClientState) -> Decision:
 
 def credentials_are_written(state: ClientState) -> Decision:
     client = state.found
-    if (
-        client is None
-        or not state.client.spec.credentials.enabled
-        or (state.done and isinstance(state.done[-1], WriteSecret))
-    ):
+    was_just_written = state.done and isinstance(state.done[-1], WriteSecret)
+    if client is None or not state.client.spec.credentials.enabled or was_just_written:
         return None
     return _plan_write(state, client, state.secrets, state.history)
 

@@ -260,15 +260,11 @@ def _base_entries(client: PocketIDOIDCClient, inputs: RenderInputs) -> Iterator[
     if inputs.value:
         yield keys.client_secret, inputs.value.reveal()
     if spec.callback_urls is not None:
-        yield keys.callback_urls, _array(spec.callback_urls)
+        yield keys.callback_urls, wire.dumps(spec.callback_urls).decode()
     if spec.logout_callback_urls is not None:
-        yield keys.logout_callback_urls, _array(spec.logout_callback_urls)
+        yield keys.logout_callback_urls, wire.dumps(spec.logout_callback_urls).decode()
     for name, path in _ENDPOINTS.items():
         yield getattr(keys, name), inputs.issuer.rstrip("/") + path
-
-
-def _array(items: tuple[str, ...]) -> str:
-    return wire.dumps(items).decode()
 
 
 def _apis(client: PocketIDOIDCClient, inputs: RenderInputs, live: JsonObject | None) -> Iterator[tuple[str, str]]:

@@ -46,8 +46,6 @@ class Generate:
 
 @dataclass(frozen=True, slots=True)
 class Push:
-    """Send a declared value."""
-
     value: SecretText
 
 
@@ -110,7 +108,6 @@ def is_active(secret: ClientSecret, now: datetime) -> bool:
 
 
 def could_hold(value: SecretText, secret: ClientSecret, now: datetime) -> bool:
-    """Whether the secret is active and could have this value."""
     return is_active(secret, now) and _is_printable_ascii(value) and secret.prefix in ("", prefix(value))
 
 
@@ -127,7 +124,6 @@ def resolve(value: SecretText, server_secrets: ServerSecrets, now: datetime) -> 
 
 
 def newest(server_secrets: ServerSecrets, id: str) -> ClientSecret | None:
-    """Return the secret with this ID if it is the newest."""
     found = next((row for row in server_secrets if row.id == id), None)
     return found if found and all(row is found or row.created_at < found.created_at for row in server_secrets) else None
 

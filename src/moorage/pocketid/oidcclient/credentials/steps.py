@@ -104,9 +104,9 @@ def generate_secret(secrets: Secrets) -> Decision:
 def _free_slot(secrets: Secrets) -> Decision:
     if secrets.mode is not Mode.DECLARED or (declared := secrets.declared) is None:
         return cap_plan(secrets.server_secrets, secrets.stored, secrets.server_now)
-    stored = (
-        None if secrets.is_repeated_push and secrets.stored == declared else secrets.stored
-    )  # the recorded secret holds it
+
+    is_in_recorded_secret = secrets.is_repeated_push and secrets.stored == declared
+    stored = None if is_in_recorded_secret else secrets.stored
     return cap_plan(
         secrets.server_secrets, stored, secrets.server_now, declared=declared, in_use_id=secrets.recorded_id
     )

@@ -11,7 +11,6 @@ from moorage.pocketid.oidcclient.plans import (
     PushLogo,
     RemoveGrant,
     SetGrant,
-    Side,
     UpdateScim,
 )
 from moorage.pocketid.oidcclient.rule import (
@@ -23,6 +22,7 @@ from moorage.pocketid.oidcclient.rule import (
 )
 from moorage.pocketid.oidcclient.state import ClientState, certainly_undeclared
 from moorage.pocketid.rest.models import Access, Client, Grant
+from moorage.pocketid.rest.oidc_clients import Side
 from moorage.pocketid.types.client_access import Logo
 
 

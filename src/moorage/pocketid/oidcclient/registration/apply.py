@@ -19,7 +19,7 @@ from moorage.pocketid.oidcclient.plans import (
     SetGroups,
     UpdateClient,
 )
-from moorage.pocketid.oidcclient.state import Absent, ClientState, Failure, Found
+from moorage.pocketid.oidcclient.state import Absent, ClientState, Found
 from moorage.pocketid.rest.client import PocketID
 from moorage.pocketid.rest.errors import AlreadyExists, NotFound, PocketIDError
 from moorage.pocketid.rest.models import CIMD, Client, CreatedSecret, GroupName
@@ -118,7 +118,7 @@ async def _create(ctx: ReconcileContext, state: ClientState, remote: PocketID, p
         if denial_reason(state):
             del cache.pending_owners[claim]
             return state
-        state = await with_features(ctx, state, remote, server_cache(ctx, remote.url))
+        state = await with_features(ctx, state, remote, cache)
         return with_secrets(state, client, cache.clock(remote, state.now))
     except PocketIDError:
         cache.pending_owners.pop(claim, None)
@@ -130,7 +130,7 @@ async def _create(ctx: ReconcileContext, state: ClientState, remote: PocketID, p
 
     state = _record_unsupported(state, cache, plan, created.client)
     state = replace(state, created=True, lookup=Found(created.client, fresh=True, dirty=True))
-    state = await with_features(ctx, state, remote, server_cache(ctx, remote.url))
+    state = await with_features(ctx, state, remote, cache)
     state = state.with_events(
         Event("Normal", "ClientCreated", f"created client {created.client.name!r} (id {created.client.id})")
     )
@@ -221,7 +221,7 @@ async def _perform_at_instance(
             f"cannot delete the client at PocketIDInstance {plan.instance}, which cannot be reached; set"
             " deletionPolicy to Retain to leave it"
         )
-        return replace(state, failures={**state.failures, plan.part: Failure(message, state.settings.resync)})
+        return state.with_failure(plan, message, state.settings.resync)
     cache = server_cache(ctx, remote.url)
     if isinstance(plan, LeaveInstance):
         return await _leave(state, remote, cache, plan)

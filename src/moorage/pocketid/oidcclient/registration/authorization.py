@@ -10,26 +10,22 @@ from moorage.pocketid.oidcclient.credentials.secrets import prefix
 from moorage.pocketid.oidcclient.state import ClientState, Registration
 from moorage.pocketid.rest.models import Client
 from moorage.pocketid.tenancy.authorization import adoption_remedies, denial_message, is_ownership_marker
+from moorage.pocketid.types.references import ALLOW_WEAKER
 
 from .desired import has_ownership_marker, own_id
+from .restrictions import restrictions_of
 
 
 def denial_reason(state: ClientState) -> str:
     """Explain why the namespace may not manage the client. Empty if it may."""
     found = state.found
-    if (
-        state.instance is None
-        or state.binding.trusted
-        or state.created
-        or (found is not None and _is_ours(state, found))
-    ):
+    if state.instance is None or state.binding.trusted or state.created:
+        return ""
+    if found is not None and _is_ours(state, found):
         return ""
     if state.is_document:
-        return denial_message(
-            f"client {state.client.spec.client_id} would be managed for everybody who uses that application",
-            state.key.namespace,
-            state.instance.key,
-        )
+        action = f"client {state.client.spec.client_id} would be managed for everybody who uses that application"
+        return denial_message(action, state.key.namespace, state.instance.key)
     if found is None:
         return ""
     action = f"client {found.name!r} (id {found.id}) already exists and would be taken over"
@@ -39,6 +35,18 @@ def denial_reason(state: ClientState) -> str:
 def adopts(state: ClientState) -> bool:
     found = state.found
     return found is not None and state.adopted and not has_ownership_marker(state, found) and not denial_reason(state)
+
+
+def weakened_settings(state: ClientState) -> list[str]:
+    """List the fields that block adoption, each with the value that keeps the server's setting."""
+    client = state.found
+    # pocket-id-operator records the client ID but not the instance.
+    first_adoption = state.adopted or state.client.status.instance is None
+    if client is None or not first_adoption or state.annotations.get(ALLOW_WEAKER) == "true":
+        return []
+    if state.created or has_ownership_marker(state, client) or client.id == own_id(state):
+        return []
+    return [item.keeping_line for item in restrictions_of(state, client)]
 
 
 def was_replaced(state: ClientState) -> bool:

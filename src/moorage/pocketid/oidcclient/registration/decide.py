@@ -3,6 +3,7 @@
 from typing import Final
 
 from moorage.core.outcome import Failed, Stalled, Waiting
+from moorage.pocketid.lifecycle.rules import authorized
 from moorage.pocketid.oidcclient.credentials.state import Mode, mode_of
 from moorage.pocketid.oidcclient.plans import (
     CreateClient,
@@ -18,8 +19,7 @@ from moorage.pocketid.oidcclient.state import Absent, Ambiguous, ClientState, Fo
 from moorage.pocketid.types.oidcclient import GROUP_FINALIZER, REFRESH
 from moorage.pocketid.types.references import ALLOW_WEAKER
 
-from .adoption import weakened_settings
-from .authorization import denial_reason
+from .authorization import denial_reason, weakened_settings
 from .desired import create_body, has_ownership_marker
 from .moves import move_is_recorded
 
@@ -80,11 +80,6 @@ def lookup_succeeded(state: ClientState) -> Decision:
     if state.lookup is None:
         return Failed(Part.LOOKUP.reason, "Pocket-ID was not queried")
     return retry_failed_lookup(Part.LOOKUP.reason, state.lookup)
-
-
-def adoption_is_authorized(state: ClientState) -> Decision:
-    reason = denial_reason(state)
-    return Stalled("NotPermitted", reason) if reason else None
 
 
 def adoption_weakens_nothing(state: ClientState) -> Decision:
@@ -158,7 +153,7 @@ CLIENT_RULES: Final[tuple[Rule, ...]] = (
     sync_group_finalizer,
     stop_on_failure(Part.IDENTITY),
     lookup_succeeded,
-    adoption_is_authorized,
+    authorized(denial_reason),
     name_is_unambiguous,
     adoption_weakens_nothing,
     move_is_recorded,

@@ -130,14 +130,9 @@ async def find_at_instance(
         proven = not needs_proof or is_proven(state, client, home=registration is None or registration.home)
         return Found(client, fresh=True) if proven else Ambiguous((id,))
 
-    assert state.instance is not None or registration is not None
-    key = (
-        registration.key
-        if registration is not None
-        else state.instance.key
-        if state.instance is not None
-        else state.key
-    )
+    place = registration or state.instance
+    assert place is not None
+    key = place.key
     by_id = await cache.clients.get(remote.reader, remote.outline_oidc_clients, state.now, MAX_AGE_FOR_NAME_LOOKUP)
     listed = by_id.values()
 
