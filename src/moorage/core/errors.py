@@ -20,8 +20,6 @@ class MoorageError(Exception):
         fix: the remedy, without a final period.
     """
 
-    code = "moorage_error"
-
     def __init__(self, what: str, why: str = "", fix: str = "") -> None:
         self.what = what
         self.why = why
@@ -36,28 +34,18 @@ class MoorageError(Exception):
 class InputError(MoorageError):
     """Input that cannot be read or used."""
 
-    code = "unusable_input"
-
 
 class RefusedError(MoorageError):
     """A check failed or a request was denied."""
-
-    code = "refused"
 
 
 class ExternalError(MoorageError):
     """A failure outside Moorage, such as a missing server or permission."""
 
-    code = "environment"
-
 
 class TransportError(ExternalError):
     """A server is unreachable or returned an invalid response."""
 
-    code = "wire"
-
 
 class StorageError(ExternalError):
     """The disk is full, read-only or broken."""
-
-    code = "storage"

@@ -10,13 +10,9 @@ from moorage.core.redaction import without_credentials
 class ConnectionFailed(TransportError):
     """The server was unreachable, or the connection broke before it responded."""
 
-    code = "connection_failed"
-
 
 class ApiError(TransportError):
     """A failure Status from the server. `status` is the HTTP code; `reason`, such as `AlreadyExists`, may be empty."""
-
-    code = "api_error"
 
     def __init__(self, status: int, reason: str, message: str, details: Mapping[str, Any] | None = None) -> None:
         self.status = status
@@ -45,73 +41,49 @@ class ApiError(TransportError):
 class BadRequest(ApiError):
     """The request could not be understood."""
 
-    code = "bad_request"
-
 
 class Unauthorized(ApiError):
     """The credentials are missing, wrong or expired."""
-
-    code = "unauthorized"
 
 
 class Forbidden(ApiError):
     """The credentials do not allow this."""
 
-    code = "forbidden"
-
 
 class NotFound(ApiError):
     """The object, or its type, does not exist."""
-
-    code = "not_found"
 
 
 class MethodNotSupported(ApiError):
     """The resource does not serve this verb."""
 
-    code = "method_not_supported"
-
 
 class Conflict(ApiError):
     """The object was modified, a precondition failed, or another manager owns the field."""
-
-    code = "conflict"
 
 
 class AlreadyExists(Conflict):
     """An object of that name exists."""
 
-    code = "already_exists"
-
 
 class Expired(ApiError):
     """The resourceVersion or continue token is too old. The caller must list again."""
-
-    code = "expired"
 
 
 class TooLarge(ApiError):
     """The request or object exceeds the server's size limit."""
 
-    code = "too_large"
-
 
 class Invalid(ApiError):
     """The schema, a validation rule or an admission webhook rejected the object."""
-
-    code = "invalid"
 
 
 class TooManyRequests(ApiError):
     """The server is busy or a disruption budget forbids it now."""
 
-    code = "too_many_requests"
-
 
 class ServerError(ApiError):
     """The server failed."""
-
-    code = "server_error"
 
 
 _BY_STATUS: dict[int, type[ApiError]] = {

@@ -33,8 +33,6 @@ _LATE_REQUESTS = "moorage.internal/late-requests"
 class NotLeading(ExternalError):
     """A write was not sent because this process is not the leader."""
 
-    code = "not_leading"
-
 
 @dataclass(frozen=True, slots=True)
 class Terms:

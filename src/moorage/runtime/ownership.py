@@ -23,8 +23,6 @@ _PRECAUTIONS: Final = {
 class ForeignObject(TransportError):
     """An object with the desired name exists but is not ours."""
 
-    code = "foreign_object"
-
     def __init__(self, rt: ResourceType, key: Key, owner: Ref | None, *, of_predecessor: bool = False) -> None:
         if owner is not None and of_predecessor:
             why = f"it belongs to an earlier {owner.kind} of the same name"

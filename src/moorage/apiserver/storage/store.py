@@ -72,8 +72,6 @@ class Past:
 class WriteRefused(StorageError):
     """The disk refused a commit; nothing of the batch was stored."""
 
-    code = "write_refused"
-
     def __init__(self, error: Exception) -> None:
         self.full = getattr(error, "sqlite_errorcode", 0) & 0xFF in _FULL
         super().__init__(str(error))

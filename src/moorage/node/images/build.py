@@ -37,8 +37,6 @@ done"""
 class ImageBuildError(ExternalError):
     """A build stage failed. The message includes the tool's last output."""
 
-    code = "image_build_failed"
-
 
 @dataclass(frozen=True, slots=True)
 class Build:

@@ -27,8 +27,6 @@ _log = structlog.get_logger("moorage.node")
 class AddressesExhausted(ExternalError):
     """No free loopback address is left."""
 
-    code = "addresses_exhausted"
-
 
 @dataclass(slots=True)
 class Pool:

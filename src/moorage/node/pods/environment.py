@@ -20,8 +20,6 @@ _SUBSCRIPT = re.compile(r"metadata\.(labels|annotations)\['([^']+)'\]")
 class Missing(InputError):
     """The pod refers to something that does not exist."""
 
-    code = "missing"
-
 
 Lookup = Callable[[str, str], JsonObject | None]
 """Looks up an object by kind and name in the pod's namespace."""

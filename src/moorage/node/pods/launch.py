@@ -28,8 +28,6 @@ _SOURCES = (Path(shim.__file__), Path(shim.__file__).with_name("stage.py"), Path
 class StartError(ExternalError):
     """A container could not be started at all."""
 
-    code = "container_start"
-
 
 @dataclass(frozen=True, slots=True)
 class LaunchSpec:

@@ -22,8 +22,6 @@ TERMINATION_LOG = "/dev/termination-log"
 class RunAsRoot(InputError):
     """The pod says runAsNonRoot and the container would run as root."""
 
-    code = "run_as_root"
-
 
 @dataclass(frozen=True, slots=True)
 class PodSetup:

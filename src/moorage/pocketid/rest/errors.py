@@ -34,8 +34,6 @@ class FieldFault:
 class PocketIDError(RemoteError):
     """Base class. `reason` is the code in the error envelope, if any."""
 
-    code = "pocketid_error"
-
     def __init__(self, request: str, why: str, status: int = 0, reason: str = "") -> None:
         self.reason = reason
         super().__init__(request, why, status)
@@ -44,56 +42,40 @@ class PocketIDError(RemoteError):
 class Unreachable(PocketIDError):
     """There was no response. A write may still have been applied."""
 
-    code = "pocketid_unreachable"
-
 
 class InvalidResponse(PocketIDError):
     """The response is not from Pocket-ID's API, such as a redirect or HTML."""
-
-    code = "pocketid_nonsense"
 
 
 class TooLarge(InvalidResponse):
     """The response exceeds the raw or decoded size limit. A smaller page may work."""
 
-    code = "pocketid_too_large"
-
 
 class ListTooLarge(InvalidResponse):
     """The whole list exceeds its memory limit."""
-
-    code = "pocketid_too_much"
 
 
 class Unauthorized(PocketIDError):
     """The API key was rejected (401)."""
 
-    code = "pocketid_unauthorized"
-
 
 class Forbidden(PocketIDError):
     """The key's owner lacks permission or is disabled, or the object is read-only (403)."""
-
-    code = "pocketid_forbidden"
 
 
 class NotFound(PocketIDError):
     """The object does not exist (any more)."""
 
-    code = "pocketid_not_found"
-
 
 class AlreadyExists(PocketIDError):
     """An ID or unique value is taken (409). `property` names it, if the server does."""
 
-    code = "pocketid_already_exists"
     property = ""
 
 
 class RateLimited(PocketIDError):
     """Too many requests (429). `retry_after` is in seconds."""
 
-    code = "pocketid_rate_limited"
     retry_after = 0.0
 
     @property
@@ -104,20 +86,15 @@ class RateLimited(PocketIDError):
 class Refused(PocketIDError):
     """Any other 4xx response. `fields` lists the rejected fields, if known."""
 
-    code = "pocketid_refused"
     fields: tuple[FieldFault, ...] = ()
 
 
 class LogoRefused(Refused):
     """A logo was rejected, but the rest of the write was committed."""
 
-    code = "pocketid_logo_refused"
-
 
 class ServerFailed(PocketIDError):
     """A server error. A write may still have been applied."""
-
-    code = "pocketid_server_failed"
 
 
 _BY_REASON: Final[Mapping[str, type[PocketIDError]]] = {
