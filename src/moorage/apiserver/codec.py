@@ -124,11 +124,9 @@ def _unrecognized(what: str, why: str, body: bytes) -> str:
 def _go_message(error: ValueError) -> str:
     """A parse error as Go's decoders word it."""
     if not isinstance(error, json.JSONDecodeError):
-        return (
-            f"couldn't get version/kind; json parse error: {error}"
-            if isinstance(error, UnicodeDecodeError)
-            else str(error)
-        )
+        if isinstance(error, UnicodeDecodeError):
+            return f"couldn't get version/kind; json parse error: {error}"
+        return str(error)
     return f"couldn't get version/kind; json parse error: {go_json_error(error)}"
 
 

@@ -117,11 +117,9 @@ class _Traversal:
         if kind == "array":
             return f"[]{self._go_name(schema['items'])}"
         if kind == "object":
-            return (
-                f"map[string]{self._go_name(schema['additionalProperties'])}"
-                if "additionalProperties" in schema
-                else "struct"
-            )
+            if "additionalProperties" in schema:
+                return f"map[string]{self._go_name(schema['additionalProperties'])}"
+            return "struct"
         if kind == "integer":
             return str(schema.get("format", "int64"))
         return "[]uint8" if schema.get("format") == "byte" else str(_GO_NAMES.get(kind, kind))

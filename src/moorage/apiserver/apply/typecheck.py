@@ -30,11 +30,9 @@ def type_errors(node: TypeNode, value: Any, path: Path = ()) -> Iterator[str]:
 
 def _shown(value: Any) -> str:
     text = str(value).lower() if isinstance(value, bool) else str(value)
-    return (
-        f"&value.valueUnstructured{{Value:{text}}}"
-        if not isinstance(value, str)
-        else f'&value.valueUnstructured{{Value:"{value}"}}'
-    )
+    if not isinstance(value, str):
+        return f"&value.valueUnstructured{{Value:{text}}}"
+    return f'&value.valueUnstructured{{Value:"{value}"}}'
 
 
 def _map_errors(node: TypeNode, value: Any, path: Path) -> Iterator[str]:

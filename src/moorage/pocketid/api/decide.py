@@ -70,11 +70,9 @@ def cimd_access_is_current(state: ApiState) -> Decision[Plan]:
     if api is None or desired is None or _comparable(api.permissions) != state.permissions:
         return None
     opened = tuple(sorted(item.key for item in api.permissions if item.allowed_for_cimd))
-    return (
-        None
-        if (api.allow_cimd, opened) == (desired, state.open_keys)
-        else SetCimdAccess(api.id, desired, state.open_keys)
-    )
+    if (api.allow_cimd, opened) == (desired, state.open_keys):
+        return None
+    return SetCimdAccess(api.id, desired, state.open_keys)
 
 
 def _comparable(permissions: tuple[Permission, ...]) -> tuple[Permission, ...]:

@@ -70,11 +70,9 @@ def truncate_client(client: Client) -> Client | None:
 
 
 def client_size(client: Client) -> int:
-    return (
-        decoded_size(json.dumps(client.raw, separators=(",", ":"), ensure_ascii=False).encode())
-        if client.whole
-        else TRUNCATED_SIZE
-    )
+    if client.whole:
+        return decoded_size(json.dumps(client.raw, separators=(",", ":"), ensure_ascii=False).encode())
+    return TRUNCATED_SIZE
 
 
 def keep_truncated(before: Client, client: Client) -> Client:

@@ -221,8 +221,6 @@ KIND: Final = Kind(
 
 def token_location(user: PocketIDUser, key: ApiKey) -> tuple[str, str]:
     """Return the Secret name and data key."""
-    return (
-        (key.secret_ref.name, key.secret_ref.key)
-        if key.secret_ref
-        else (f"{user.metadata.name}-{key.name}-key", "token")
-    )
+    if key.secret_ref:
+        return (key.secret_ref.name, key.secret_ref.key)
+    return (f"{user.metadata.name}-{key.name}-key", "token")

@@ -93,11 +93,9 @@ class Secrets:
         created = self.created
         if created is None or (created.trigger is Trigger.DECLARED) != (self.mode is Mode.DECLARED):
             return None
-        return (
-            created
-            if any(item.id == created.id and is_active(item, self.server_now) for item in self.server_secrets)
-            else None
-        )
+        if any(item.id == created.id and is_active(item, self.server_now) for item in self.server_secrets):
+            return created
+        return None
 
     @cached_property
     def valid_value(self) -> SecretText | None:
@@ -120,20 +118,16 @@ class Secrets:
             return next(item for item in self.server_secrets if item.id == self.new_secret.id)
         if self.verified_id:
             return self.active_secret(self.verified_id)
-        return (
-            resolve(self.valid_value, self.server_secrets, self.server_now)
-            if self.valid_value and not self.stored_value_edited
-            else None
-        )
+        if self.valid_value and not self.stored_value_edited:
+            return resolve(self.valid_value, self.server_secrets, self.server_now)
+        return None
 
     @cached_property
     def first_pushed(self) -> ClientSecret | None:
         """The first copy of a repeatedly pushed value."""
-        return (
-            (self.active_secret(self.first_pushed_id) or self.active_secret(self.recorded_id))
-            if self.is_repeated_push
-            else None
-        )
+        if self.is_repeated_push:
+            return self.active_secret(self.first_pushed_id) or self.active_secret(self.recorded_id)
+        return None
 
     @property
     def deferred(self) -> Deferred | None:

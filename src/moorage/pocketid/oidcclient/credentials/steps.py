@@ -139,11 +139,9 @@ def push_declared_value(secrets: Secrets) -> Decision:
     if secrets.declared is None:
         return None
     if (created := secrets.new_secret) is not None:
-        return (
-            None
-            if created.value == secrets.declared
-            else Blocked("Pocket-ID stored a different value than clientSecretRef declares")
-        )
+        if created.value == secrets.declared:
+            return None
+        return Blocked("Pocket-ID stored a different value than clientSecretRef declares")
     if secrets.current is not None and not secrets.declared_revision_changed:
         return None
     return _free_slot(secrets) or Push(secrets.declared)
@@ -151,11 +149,9 @@ def push_declared_value(secrets: Secrets) -> Decision:
 
 def store_declared_value(secrets: Secrets) -> Decision:
     desired = secrets.declared
-    return (
-        Store(desired, Trigger.DECLARED)
-        if secrets.stores_value and desired is not None and desired != secrets.stored
-        else None
-    )
+    if secrets.stores_value and desired is not None and desired != secrets.stored:
+        return Store(desired, Trigger.DECLARED)
+    return None
 
 
 def retire_duplicates(secrets: Secrets) -> Decision:

@@ -42,11 +42,9 @@ def clean_up_other_instances(state: ClientState) -> Decision:
     registration = next(iter(state.to_leave), None)
     if registration is None:
         return None
-    return (
-        FindAtInstance(registration.key)
-        if state.needs_lookup(registration)
-        else LeaveInstance(registration.key, registration.id)
-    )
+    if state.needs_lookup(registration):
+        return FindAtInstance(registration.key)
+    return LeaveInstance(registration.key, registration.id)
 
 
 def orphaned(state: ClientState) -> list[Event]:
