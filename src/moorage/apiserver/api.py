@@ -21,8 +21,6 @@ from moorage.core.meta import JsonObject
 
 
 class Admission(Protocol):
-    """The admission webhooks."""
-
     async def mutate(
         self, request: Request, served: ServedType, obj: JsonObject, old: JsonObject | None, subresource: str
     ) -> JsonObject:

@@ -30,7 +30,6 @@ class Duplicates:
         return result
 
     def problems(self, value: Any) -> list[str]:
-        """Return a message for each duplicate key."""
         return [*self.yaml_messages, *(f'duplicate field "{path}"' for path in self.paths(value))]
 
     def paths(self, value: Any, path: str = "") -> list[str]:

@@ -24,7 +24,6 @@ log = structlog.get_logger(__name__)
 
 
 def served_type(crd: JsonObject, revision: int) -> ServedType:
-    """The kind that a CRD defines."""
     spec = crd["spec"]
     names = crd["spec"]["names"]
     version = spec["versions"][0]
@@ -196,5 +195,4 @@ class Definitions:
 
 
 def served_version(crd: JsonObject) -> bool:
-    """Whether the (only) version is served."""
     return bool(crd["spec"]["versions"][0].get("served"))

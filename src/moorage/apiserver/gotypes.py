@@ -60,7 +60,6 @@ class _Traversal:
             schema = self._definitions[full]
 
     def visit(self, schema: JsonObject, value: Any, struct: str, path: str) -> str:
-        """Return the first mismatch in a value."""
         schema, name = self._resolve(schema)
         if value is None or schema.get("x-kubernetes-preserve-unknown-fields"):
             return ""

@@ -138,7 +138,6 @@ def _without_dash(generate: str) -> str:
 
 
 def name_rule(served: ServedType) -> Callable[[str], list[str]]:
-    """The rule for names of a kind."""
     rt = served.resource
     if rt.group == "rbac.authorization.k8s.io":
         return _path_segment

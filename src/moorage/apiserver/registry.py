@@ -130,7 +130,6 @@ class Registry:
         return self._by_storage[storage]
 
     def of_kind(self, api_version: str, kind: str) -> ServedType | None:
-        """The kind by apiVersion and kind."""
         group, _, version = api_version.rpartition("/")
         for served in self._types.values():
             rt = served.resource

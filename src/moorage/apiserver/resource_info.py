@@ -41,7 +41,6 @@ class ServedType:
 
     @property
     def custom(self) -> bool:
-        """Whether a CustomResourceDefinition defines this kind."""
         return self.crd is not None
 
     @property

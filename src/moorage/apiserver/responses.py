@@ -59,7 +59,6 @@ async def many(
 
 
 def _listed(api: Api, served: ServedType, entries: Sequence[Entry], list_meta: JsonObject) -> bytes:
-    """A list of whole objects, as JSON."""
     if served.custom:
         list_meta = {"continue": "", **list_meta}
     head = {"kind": served.list_kind, "apiVersion": served.resource.api_version, "metadata": list_meta}
@@ -102,7 +101,6 @@ def table(
 
 
 def partial(obj: JsonObject, form: Form) -> JsonObject:
-    """PartialObjectMetadata of an object."""
     return {
         "kind": "PartialObjectMetadata",
         "apiVersion": f"meta.k8s.io/{form.version}",

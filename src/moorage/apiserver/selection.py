@@ -50,7 +50,6 @@ class Selection:
         return not (self.name or self.labels.requirements or self.fields)
 
     def matches(self, entry: Entry) -> bool:
-        """Whether an entry is selected, its namespace included."""
         namespace, _, name = entry.key.rpartition("/")
         if self.namespace and namespace != self.namespace:
             return False

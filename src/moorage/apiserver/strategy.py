@@ -111,7 +111,6 @@ def check_types(served: ServedType, obj: JsonObject) -> None:
 
 
 def default(served: ServedType, obj: JsonObject) -> None:
-    """Fill in the defaults of a kind."""
     if not served.custom:
         builtin.tidy(obj)
     served.structural.default(obj)

@@ -54,7 +54,6 @@ def bytes_of(registry: Registry, served: ServedType, entry: Entry) -> bytes:
 
 
 def stored_form(served: ServedType, obj: JsonObject) -> JsonObject:
-    """Convert an object to its stored form."""
     if served.resource.group == "events.k8s.io":
         return {**renamed(served, obj, _CORE_WORDS), "kind": "Event", "apiVersion": "v1"}
     return ordered(served, obj)

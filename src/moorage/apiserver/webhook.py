@@ -43,8 +43,6 @@ class ConditionFailed(Exception):
 
 @dataclass(frozen=True, eq=False)
 class Webhook:
-    """A registered webhook."""
-
     wire: JsonObject
 
     @property

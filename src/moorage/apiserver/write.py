@@ -240,7 +240,6 @@ def _check_preconditions(edit: Edit, obj: JsonObject, old: JsonObject) -> None:
 
 
 def other_uid(rt: ResourceType, key: Key, old: JsonObject, uid: str) -> StatusError:
-    """Build the 409 error for a failed UID precondition."""
     why = metadata.check_preconditions(old, uid, None)
     head = (
         "StorageError: invalid object, Code: 4, Key:"

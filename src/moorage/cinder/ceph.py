@@ -100,7 +100,6 @@ def config_file(pool: CephPool) -> str:
 
 
 def monitors_in(config: str) -> tuple[str, ...]:
-    """Read the monitors from a rendered ceph.conf."""
     return tuple(filter(None, read_ini(config).get("global", {}).get("mon_host", "").split(",")))
 
 

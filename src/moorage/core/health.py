@@ -26,8 +26,6 @@ class Verdict(StrEnum):
 
 
 class Result(Enum):
-    """What one check found."""
-
     PASSED = auto()
     FAILED = auto()
     """A definite refusal or error, which users get too."""

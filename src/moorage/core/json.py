@@ -19,7 +19,6 @@ def loads(data: bytes | str) -> Any:
 
 
 def loads_or_none(body: bytes) -> Any:
-    """Decode JSON, or return None if it is invalid."""
     try:
         return loads(body) if body else None
     except ValueError, RecursionError:

@@ -17,8 +17,6 @@ class Key(NamedTuple):
 
 
 class ResourceType(NamedTuple):
-    """A kind and its place in the API."""
-
     group: str
     version: str
     kind: str

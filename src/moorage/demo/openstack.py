@@ -34,7 +34,6 @@ class Session:
         return str((await self.call("GET", f"/{collection}?{query}"))[collection][0]["id"])
 
     async def create(self, kind: str, **fields: object) -> str:
-        """Create an object and return its ID."""
         return str((await self.call("POST", f"/{kind}s", {kind: fields}))[kind]["id"])
 
 

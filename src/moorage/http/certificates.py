@@ -19,8 +19,6 @@ _BACKDATED = timedelta(minutes=5)
 
 @dataclass(frozen=True, slots=True)
 class Pair:
-    """A certificate (PEM) and its private key (PEM)."""
-
     certificate: str
     key: SecretText
 

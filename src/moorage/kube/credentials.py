@@ -62,12 +62,10 @@ class Fixed:
 
 
 def bearer(token: str) -> SecretText:
-    """Build the Authorization header for a bearer token."""
     return SecretText(f"Bearer {token}")
 
 
 def basic(user: str, password: str) -> SecretText:
-    """Build the Authorization header for a user name and password."""
     return SecretText("Basic " + base64.b64encode(f"{user}:{password}".encode()).decode())
 
 

@@ -57,7 +57,6 @@ class Scope:
         return f"{partial}application/json"
 
     def query(self) -> dict[str, str]:
-        """The selectors as query parameters."""
         named = {"labelSelector": self.labels, "fieldSelector": self.fields}
         return {name: value for name, value in named.items() if value}
 

@@ -74,7 +74,6 @@ class Api:
         return self.reflectors[resource].list(namespace)
 
     def owned(self, resource: ResourceType, owner: JsonObject) -> tuple[JsonObject, ...]:
-        """The objects whose controller is `owner`."""
         return self.reflectors[resource].list(index=_BY_OWNER, value=str(owner["metadata"]["uid"]))
 
     async def create(self, resource: ResourceType, obj: JsonObject) -> JsonObject:

@@ -53,7 +53,6 @@ def _shown(name: str) -> str:
 
 
 def encode(value: str, section: str = "", key: str = "") -> str:
-    """Encode one value, or raise UnsafeValue."""
     if not value.isprintable() and _CONTROL.search(value):  # isprintable is a fast pre-check
         raise UnsafeValue(section, key)
     escaped = value.replace("$", r"\$")

@@ -92,8 +92,6 @@ type ChildAction = Ensure | Project | Create | Remove | HandOver | TakeOver
 
 @dataclass(frozen=True, slots=True)
 class Refusal[Step: str]:
-    """A refused write, with the reason and message for the condition of its step."""
-
     step: Step
     reason: str
     message: str

@@ -47,7 +47,6 @@ class Caches:
         return tuple(self._reflectors)
 
     def holds(self, rt: ResourceType) -> bool:
-        """Whether the type is cached."""
         return rt in self._reflectors
 
     def get(self, rt: ResourceType, key: Key) -> JsonObject | None:

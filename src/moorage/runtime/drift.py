@@ -22,7 +22,6 @@ def fingerprint(desired: JsonObject) -> str:
 
 
 def contains(live: Any, desired: Any) -> bool:
-    """Whether `live` has every value of `desired`."""
     if isinstance(desired, Mapping):
         return isinstance(live, Mapping) and all(_holds(live, name, value) for name, value in desired.items())
     if isinstance(desired, list):

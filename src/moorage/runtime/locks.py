@@ -28,6 +28,5 @@ class KeyedLocks:
             self._held.append(lock)
 
     def release_all(self) -> None:
-        """Release all held locks."""
         while self._held:
             self._held.pop().release()

@@ -59,8 +59,6 @@ class Leadership:
 
 @dataclass(frozen=True, slots=True)
 class WebhookServing:
-    """The webhook listener's address and certificate source."""
-
     bind: str
     source: CertificateSource
     period: float = 10.0

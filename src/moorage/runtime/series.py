@@ -55,7 +55,6 @@ class Series(Collector):
         self._values.setdefault(object_values, {}).setdefault(extra_values, 0.0)
 
     def drop(self, object_values: Labels) -> None:
-        """Remove all samples of an object."""
         self._values.pop(object_values, None)
 
     def describe(self) -> Iterator[CounterMetricFamily | GaugeMetricFamily]:

@@ -39,7 +39,6 @@ class Kind[R: Resource]:
 
     @cached_property
     def structural(self) -> Structural:
-        """The compiled schema."""
         from .structural import Structural
 
         return Structural.compile(self.schema())

@@ -133,7 +133,6 @@ class Model(BaseModel):
 
     @staticmethod
     def wire_name(attribute: str) -> str:
-        """Convert an attribute name to camelCase."""
         first, *others = attribute.split("_")
         return first + "".join(word.capitalize() for word in others)
 
@@ -211,7 +210,6 @@ class StoredCondition(Model):
 
 
 def conditions_field() -> Any:
-    """Declare `status.conditions`."""
     return field(
         (),
         doc="The resource's current state. Ready summarizes the other conditions.",

@@ -117,12 +117,10 @@ class Admission:
 
     @property
     def mutate_path(self) -> str:
-        """URL path of the mutating webhook."""
         return f"/mutate-{self._suffix}"
 
     @property
     def validate_path(self) -> str:
-        """URL path of the validating webhook."""
         return f"/validate-{self._suffix}"
 
     @property

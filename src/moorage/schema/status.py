@@ -103,20 +103,16 @@ def stored_rejection(status: GatedStatus, revision: str, settings: str = "") -> 
 
 
 def health_field() -> Any:
-    """Declare `status.health`."""
     return field(None, doc="The result of the health checks. Ready describes only the configuration.")
 
 
 def held_change_field() -> Any:
-    """Declare `status.heldChange`."""
     return field(None, doc="Present while a change is held back.")
 
 
 def rejections_field() -> Any:
-    """Declare `status.rejections`."""
     return field(None, doc="Settings that have failed a test. No outage, restart or other hold releases them.")
 
 
 def last_handled_field() -> Any:
-    """Declare `status.lastHandledReconcileAt`."""
     return field(None, doc="The value of the moorage.internal/reconcile-at annotation at the last reconcile.")

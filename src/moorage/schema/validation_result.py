@@ -19,7 +19,6 @@ class Verdict:
 
     @property
     def ok(self) -> bool:
-        """Whether the object is admitted."""
         return not self.errors
 
     def __add__(self, other: Verdict) -> Verdict:

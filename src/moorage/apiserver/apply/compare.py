@@ -19,7 +19,6 @@ class Difference:
 
     @property
     def taken(self) -> FieldSet:
-        """Added and modified fields."""
         return self.added.union(self.modified)
 
     def outside(self, ignored: FieldSet) -> Difference:

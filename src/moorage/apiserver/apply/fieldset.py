@@ -28,7 +28,6 @@ def field_element(name: str) -> str:
 
 
 def key_element(keys: Mapping[str, Any]) -> str:
-    """The element of a list item that is found by its keys."""
     return f"k:{compact(keys)}"
 
 

@@ -72,5 +72,4 @@ def _scalar_errors(node: TypeNode, value: Any, path: Path) -> Iterator[str]:
 
 
 def join_errors(errors: list[str]) -> str:
-    """Join errors into one message."""
     return errors[0] if len(errors) == 1 else "errors:\n" + "\n".join(f"  {text}" for text in errors)

@@ -42,7 +42,6 @@ def check_container(path: str, container: Mapping[str, Any], volumes: frozenset[
 
 
 def check_hooks(path: str, container: Mapping[str, Any]) -> Errors:
-    """Validate probes and lifecycle hooks."""
     for name in ("postStart", "preStop"):
         handler = (container.get("lifecycle") or {}).get(name)
         if handler is not None:

@@ -7,7 +7,6 @@ _DESCRIPTORS = frozenset({"@yearly", "@annually", "@monthly", "@weekly", "@daily
 
 
 def schedule_error(schedule: str) -> str:
-    """Return the error in a schedule, or ""."""
     if schedule.startswith("@"):
         known = schedule in _DESCRIPTORS or schedule.startswith("@every ")
         return "" if known else f"unrecognized descriptor: {schedule}"

@@ -37,13 +37,11 @@ def one_of(path: str, value: Any, *supported: str) -> Errors:
 
 
 def invalid_each(path: str, value: str, found: Iterable[str]) -> Errors:
-    """Yield an "Invalid value" error for each message."""
     for text in found:
         yield invalid(path, value, text)
 
 
 def require_value(path: str, value: Any) -> Errors:
-    """Require a non-empty value."""
     if not value:
         yield required(path)
 
@@ -128,7 +126,6 @@ def percent_or_number(path: str, value: Any) -> Errors:
 
 
 def at_most_100_percent(path: str, value: Any) -> Errors:
-    """Reject percentages above 100%."""
     if isinstance(value, str) and _PERCENT.fullmatch(value) and int(value[:-1]) > 100:
         yield invalid(path, value, "must not be greater than 100%")
 
@@ -142,7 +139,6 @@ def ip_address(path: str, value: str) -> Errors:
 
 
 def network(value: Any) -> ipaddress.IPv4Network | ipaddress.IPv6Network | None:
-    """The network of a CIDR, or None."""
     try:
         return ipaddress.ip_network(value, strict=False) if "/" in str(value) else None
     except ValueError:

@@ -63,7 +63,6 @@ def _ports_twice(path: str, containers: Iterable[JsonObject]) -> Iterator[str]:
 
 
 def _fractions(path: str, amounts: JsonObject | None) -> list[str]:
-    """Warn about fractional byte quantities."""
     found = []
     for name in _BYTES & (amounts or {}).keys():
         text = str((amounts or {})[name])

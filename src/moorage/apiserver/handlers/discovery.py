@@ -44,13 +44,11 @@ def _groups(registry: Registry) -> dict[str, list[str]]:
 
 
 def group(name: str, versions: list[str]) -> JsonObject:
-    """One APIGroup."""
     rows = [{"groupVersion": f"{name}/{version}", "version": version} for version in versions]
     return {"name": name, "versions": rows, "preferredVersion": rows[0]}
 
 
 def group_list(registry: Registry) -> JsonObject:
-    """The discovery document of `/apis`."""
     groups = [group(name, versions) for name, versions in _groups(registry).items() if name]
     return {"kind": "APIGroupList", "apiVersion": "v1", "groups": groups}
 

@@ -96,8 +96,6 @@ def _errors(match: str, requested: bool | None) -> list[FieldError]:
 
 
 class _Stream:
-    """One client's stream."""
-
     def __init__(self, api: Api, request: Request, served: ServedType, chosen: Selection, form: Form) -> None:
         self._api = api
         self._request = request

@@ -70,7 +70,6 @@ def _add_referenced(result: dict[str, JsonObject], shared: Mapping[str, JsonObje
 
 
 def references(value: Any) -> Iterator[str]:
-    """Names of the components that a schema refers to."""
     if isinstance(value, dict):
         for name, below in value.items():
             if name == "$ref" and isinstance(below, str):

@@ -40,7 +40,6 @@ _MEDIA = ("application/json", "application/yaml")
 
 
 def query(*names: str) -> list[JsonObject]:
-    """Query parameters."""
     return [
         {
             "name": name,
@@ -58,7 +57,6 @@ def _place(name: str, text: str) -> JsonObject:
 
 
 def paths_of(served: ServedType) -> dict[str, JsonObject]:
-    """The paths of one kind and its subresources."""
     rt = served.resource
     inside = (
         [_place("namespace", "object name and auth scope, such as for teams and projects")] if rt.namespaced else []

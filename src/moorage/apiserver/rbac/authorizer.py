@@ -25,8 +25,6 @@ class Decision:
 
 @dataclass(frozen=True, slots=True)
 class _Grant:
-    """One subject of one binding."""
-
     binding: JsonObject
     subject: JsonObject
 

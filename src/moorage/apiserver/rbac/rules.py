@@ -39,7 +39,6 @@ class Attributes:
 
 
 def allows(rule: JsonObject, attributes: Attributes) -> bool:
-    """Whether a rule allows a request."""
     if not _has(rule.get("verbs"), attributes.verb):
         return False
     if attributes.path:

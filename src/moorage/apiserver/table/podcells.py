@@ -97,7 +97,6 @@ def _ending(ended: JsonObject) -> str:
 
 
 def readiness_gates(pod: JsonObject) -> str:
-    """Format the readiness gates as passed/total."""
     gates = [item.get("conditionType") for item in (pod.get("spec") or {}).get("readinessGates") or ()]
     if not gates:
         return "<none>"

@@ -54,8 +54,6 @@ type Action = Ensure | Project | Create | Remove | RecordRemoval | ForgetRemoval
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """The ordered actions of one step."""
-
     step: Step
     actions: tuple[Action, ...]
 

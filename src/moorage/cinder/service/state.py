@@ -47,8 +47,6 @@ type Action = ChildAction | Prune
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """The ordered actions of one step."""
-
     step: Step
     actions: tuple[Action, ...]
 

@@ -388,7 +388,6 @@ class CinderSpec(Model):
 
     @property
     def deployments(self) -> dict[str, Deployment | None]:
-        """The deployment blocks by component."""
         return {name: getattr(self, name).deployment for name in ("api", "scheduler", "volume", "backup")}
 
     @property

@@ -58,7 +58,6 @@ def annotation_of(deployment: JsonObject | None) -> str:
 
 
 def baseline_of(deployment: JsonObject | None) -> Baseline | None:
-    """Return the baseline that a Deployment records, if any."""
     return _parse(annotation_of(deployment))
 
 

@@ -49,7 +49,6 @@ def scripts_volume(config_map: str) -> Volume:
 
 
 def volumes(baseline: Baseline) -> list[Volume]:
-    """The volumes of every pod."""
     found = [pods.config_volume(PROFILE, baseline.config), scripts_volume(baseline.scripts), _STATE, TMP]
     if baseline.broker_ca:
         files = {"ca.crt": baseline.broker_ca_key or "ca.crt"}

@@ -76,7 +76,6 @@ async def register_node(ctx: Context) -> None:
 
 
 def list_nodes(entries: Iterable[tuple[str, bytes]]) -> list[RegisteredNode]:
-    """Group the registrations by node."""
     nodes: dict[NodeIdentity, RegisteredNode] = {}
     registrations = {}
     for key, value in entries:

@@ -132,7 +132,6 @@ async def _filter_as_displayed(ctx: Context, grants: list[Grant], query: GrantQu
 
 
 def _grantee(grant: Grant, clients: dict[str, Client | None]) -> tuple[str | None, str | None]:
-    """The ID and the name of a grant's grantee."""
     if grant.workload:
         return grant.workload.name, grant.workload.name
 

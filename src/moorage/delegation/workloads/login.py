@@ -71,7 +71,6 @@ async def log_in(ctx: Context, workload: WorkloadId, secret: str) -> IssuedToken
 
 
 async def _accepting_grants(ctx: Context, workload: WorkloadId, token: WorkloadToken) -> list[Grant]:
-    """Return at least one grant, or raise."""
     # This comes first, so that an issuer's outage does not reveal whether the workload has grants.
     try:
         shared_issuer = await _verified_shared_issuer(ctx, token)

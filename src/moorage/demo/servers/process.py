@@ -27,8 +27,6 @@ class NotReady(ExternalError):
 
 @dataclass
 class Process:
-    """A running child and its log."""
-
     name: str
     child: subprocess.Popen[bytes]
     log: Path
@@ -42,7 +40,6 @@ class Process:
         return self.inner_pid or self.child.pid
 
     def tail(self, lines: int = 25) -> str:
-        """The last lines of the log."""
         return "\n".join(self.log.read_text(errors="replace").splitlines()[-lines:])
 
     def wait_until(self, ready: Callable[[], bool], *, limit: float = 60.0) -> None:

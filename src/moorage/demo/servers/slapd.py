@@ -60,7 +60,6 @@ class Slapd:
 
     @property
     def listeners(self) -> dict[int, str]:
-        """The URL of each port."""
         return {self.port: self.url}
 
     @property

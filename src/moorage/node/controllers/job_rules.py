@@ -82,7 +82,6 @@ def _count(job: JsonObject, pods: Sequence[JsonObject]) -> _Count:
 
 
 def index_of(pod: JsonObject) -> int | None:
-    """The completion index of a pod of an Indexed Job."""
     text = (pod["metadata"].get("annotations") or {}).get("batch.kubernetes.io/job-completion-index")
     return int(text) if text is not None else None
 
@@ -148,7 +147,6 @@ def _missing(job: JsonObject, count: _Count) -> tuple[int, tuple[JsonObject, ...
 
 
 def _backoff(count: _Count, at: datetime, first: float) -> float:
-    """Return the remaining backoff in seconds."""
     if not count.failed or not count.last_failure:
         return 0.0
     delay = min(first * 2.0 ** (count.failed - 1), _LONGEST_BACKOFF)

@@ -89,7 +89,6 @@ def _share(value: int | str, total: int, rounded: object) -> int:
 
 
 def new_replica_set(deployment: JsonObject, sets: Sets) -> JsonObject:
-    """Build the ReplicaSet for the current template."""
     template = copied(deployment["spec"]["template"])
     mark = template_hash(template, int((deployment.get("status") or {}).get("collisionCount") or 0))
     labels = {**(template["metadata"].get("labels") or {}), HASH_LABEL: mark}
@@ -118,7 +117,6 @@ def new_replica_set(deployment: JsonObject, sets: Sets) -> JsonObject:
 
 
 def replica_set_annotations(deployment: JsonObject, revision: int) -> dict[str, str]:
-    """Build the new ReplicaSet's annotations."""
     own = deployment["metadata"].get("annotations") or {}
     kept = {key: value for key, value in own.items() if key not in _NOT_COPIED}
     return {**kept, **size_annotations(deployment), REVISION: str(revision)}

@@ -15,8 +15,6 @@ _CONNECT_TIMEOUT = 5.0
 
 
 class Forwarder:
-    """One listening socket."""
-
     def __init__(self, choose: Choose) -> None:
         self._choose = choose
         self._server: asyncio.Server | None = None
@@ -46,8 +44,6 @@ class Forwarder:
 
 
 class _Side(asyncio.Protocol):
-    """One side of a proxied connection."""
-
     def __init__(self) -> None:
         self.transport: asyncio.Transport | None = None
         self.other: _Side | None = None

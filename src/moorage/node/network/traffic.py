@@ -55,8 +55,6 @@ class _Listener:
 
 @dataclass(slots=True)
 class ServiceProxy:
-    """All Services of a node."""
-
     api: Api
     publications: Sequence[Publication] = ()
     _published: dict[Publication, _Listener] = field(default_factory=dict)
@@ -139,7 +137,6 @@ class ServiceProxy:
             await item.forwarder.stop_listening()
 
     async def close(self) -> None:
-        """Close all proxies and their connections."""
         for item in [*self._open.values(), *self._published.values()]:
             await item.forwarder.close()
         self._published.clear()

@@ -208,7 +208,6 @@ def read_running(folder: Path) -> Running | None:
 
 
 def read_exit(folder: Path) -> Exit | None:
-    """Read the exit record, if there is one."""
     facts = read_state(folder / "exit.json")
     if facts is None:
         return None

@@ -73,7 +73,6 @@ class ContainerRecord:
 
     @property
     def was_started(self) -> bool:
-        """Whether it was ever started."""
         return self.run is not None
 
     def begin(self) -> Path:

@@ -23,7 +23,6 @@ class ContainerStatus:
 
     @property
     def exit_code(self) -> int | None:
-        """The exit code, if the container is terminated."""
         ended = self.state.get("terminated")
         return int(ended["exitCode"]) if ended else None
 
@@ -56,7 +55,6 @@ def is_sidecar(container: JsonObject) -> bool:
 
 
 def restarts(pod: JsonObject, container: JsonObject, code: int) -> bool:
-    """Whether a container restarts after exiting with `code`."""
     policy = pod["spec"].get("restartPolicy", "Always")
     if is_sidecar(container):
         return True

@@ -70,7 +70,6 @@ class Worker:
         """Whether the pod no longer waits for one that it excludes."""
 
     def request_sync(self) -> None:
-        """Sync soon."""
         self._sync_requested.set()
 
     def changed(self, pod: JsonObject | None) -> None:

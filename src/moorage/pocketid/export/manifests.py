@@ -143,7 +143,6 @@ class _Writer:
         }
 
     def _refused(self, kind: Kind[Any], manifests: list[JsonObject]) -> dict[str, str]:
-        """Return admission errors by manifest name."""
         siblings = [item for item in self._owners.resources if item["kind"] == kind.kind]
         result = lint([("", 0, item) for item in manifests], siblings, SYSTEM.admissions_of([kind.kind]))
         found: dict[str, list[str]] = {}

@@ -36,7 +36,6 @@ class Owners:
     resources: tuple[JsonObject, ...] = ()
 
     def names(self, kind: str, namespace: str) -> frozenset[str]:
-        """Names that are taken in a namespace."""
         existing = (item for item in self.resources if item["kind"] == kind)
         return frozenset(key_of(item).name for item in existing if key_of(item).namespace == namespace)
 

@@ -12,8 +12,6 @@ from moorage.pocketid.rest.listings import Identified
 
 
 class Remover(NamedTuple):
-    """The requests for one kind of object."""
-
     delete: Callable[[str], Awaitable[None]]
     get: Callable[[str], Awaitable[object]]
     list_all: Callable[[], Awaitable[Iterable[Identified]]]

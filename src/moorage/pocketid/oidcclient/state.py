@@ -456,7 +456,6 @@ class ClientState:
 
     @cached_property
     def rule_results(self) -> dict[Any, Any]:
-        """The memo for `rule.cached_result`."""
         return {}
 
     def with_failure(self, plan: Plan, message: str, after: float | None) -> ClientState:

@@ -86,7 +86,6 @@ class Client:
     whole: bool = True
 
     def truncated(self) -> Client:
-        """Return a truncated copy for the cache."""
         return replace(self, secrets=(), groups=None, raw={}, whole=False)
 
     @property

@@ -36,7 +36,6 @@ class Users(Configuration):
         return tuple([await self._without_former_ldap_id(user) for user in users])
 
     async def find_user_named(self, username: str) -> User | None:
-        """Find a user by username, ignoring case."""
         found = await self.list_users(pattern(username))
         return next((item for item in found if item.username.casefold() == username.casefold()), None)
 

@@ -49,7 +49,6 @@ class Management:
 
     @property
     def types(self) -> tuple[ResourceType, ...]:
-        """The types to cache on a target."""
         used = [watch.resource for spec in self.specs for watch in spec.watches]
         used += [index.resource for spec in self.specs for index in spec.indices]
         return tuple(rt for rt in dict.fromkeys(used) if is_built_in(rt.group))

@@ -196,7 +196,6 @@ class AdmissionServer:
         self.serving = False
 
     async def run(self) -> None:
-        """Serve until cancelled."""
         while not await self.renew():  # noqa: ASYNC110  certificate sources can only be polled
             await asyncio.sleep(self._period)
         await self.listener.start()

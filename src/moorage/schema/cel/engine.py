@@ -54,7 +54,6 @@ class Bindings:
         self._ready: dict[int, engine.Activation] = {}
 
     def ready(self, env: engine.Env) -> engine.Activation:
-        """Return the activation for an environment."""
         found = self._ready.get(id(env))
         if found is None:
             found = self._ready[id(env)] = env.Activation(self.values)

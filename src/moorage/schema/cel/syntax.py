@@ -11,8 +11,6 @@ type Fields = dict[int, list[int | bytes]]
 
 @dataclass(frozen=True, slots=True)
 class Ident:
-    """A variable."""
-
     at: int
     name: str
 

@@ -63,7 +63,6 @@ def has_converted(node: Node, seen: frozenset[int] = frozenset()) -> bool:
 
 
 def view(node: Node, value: Any, *, resource: bool = False) -> Any:
-    """Convert a value for a rule at this node."""
     if not resource and is_plain(node):
         return value
     kind = type(value)

@@ -29,8 +29,6 @@ _META_FIELDS: Final = frozenset({"name", "generateName"})
 
 
 class _At(NamedTuple):
-    """A schema and its path."""
-
     schema: JsonObject
     path: str
 

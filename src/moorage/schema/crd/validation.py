@@ -19,7 +19,6 @@ _COLUMN_TYPES: Final = ("boolean", "date", "integer", "number", "string")
 
 
 def validate_crd_schema(schema: JsonObject) -> list[FieldError]:
-    """Return the errors in a CRD's schema."""
     errors = structural_errors(schema, _BASE)
     if errors:
         return errors

@@ -69,7 +69,6 @@ class TypeNode:
 
     @cached_property
     def fields(self) -> Mapping[str, Any]:
-        """Declared fields by name."""
         named: Mapping[str, Any] = self.schema.get("properties") or {}
         return {**named, **_ROOT_FIELDS} if self.schema.get("x-kubernetes-embedded-resource") else named
 
@@ -143,7 +142,6 @@ def shape_of(node: TypeNode, value: Any) -> Shape:
 
 
 def is_one_value(node: TypeNode, shape: Shape) -> bool:
-    """Whether a value of this shape is atomic."""
     if shape == "scalar":
         return True
     if node.shape == shape:

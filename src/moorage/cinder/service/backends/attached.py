@@ -27,11 +27,9 @@ class AttachedBackend:
         return is_terminating(self.stored) and self.service["phase"] in DETACHING_PHASES
 
     def text(self, *path: str) -> str:
-        """A string in the spec, or ""."""
         return text_at(self.stored, "spec", *path)
 
     def texts(self, *path: str) -> list[str]:
-        """A list of strings in the spec."""
         found = value_at(self.stored, "spec", *path)
         return [item for item in found if isinstance(item, str)] if isinstance(found, list) else []
 

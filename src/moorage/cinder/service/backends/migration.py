@@ -11,7 +11,6 @@ from moorage.core.meta import JsonObject
 
 
 def migration_secret(cinder: Cinder, access: StorageAccess) -> JsonObject | None:
-    """Build the Secret, or return None if migration is off."""
     destinations = cinder.spec.volume.migrate_to or ()
     data = {**access.keyrings, **access.configs} if "RBD" in destinations else {}
     if "NFS" in destinations:

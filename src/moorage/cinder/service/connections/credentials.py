@@ -57,7 +57,6 @@ def password_digest(password: str) -> str:
 
 
 def secret_names(spec: CinderSpec) -> list[str]:
-    """List every Secret that the spec refers to."""
     refs = (
         spec.database.secret_ref,
         spec.messaging.secret_ref,

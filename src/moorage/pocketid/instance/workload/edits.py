@@ -31,7 +31,6 @@ class _Protection(NamedTuple):
 
     @property
     def line(self) -> str:
-        """The line that states the default."""
         return (
             f"spec.{self.path}: [{self.default}]" if self.default == _PRIVATE else f"spec.{self.path}: {self.default}"
         )

@@ -34,8 +34,6 @@ type Value = "str | Sensitive"
 
 @dataclass(frozen=True, slots=True)
 class Variable:
-    """An environment variable and the path of the field that sets it."""
-
     name: str
     path: str
     value: Value

@@ -239,5 +239,4 @@ def declared_secret_error(value: SecretText | None, source: str, secret_name: st
 
 
 def source_version(name: str, key: str, resource_version: str) -> str:
-    """Format `status.clientSecretSourceVersion`."""
     return f"{name}/{key}@{resource_version}"

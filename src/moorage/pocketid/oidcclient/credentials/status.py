@@ -48,7 +48,6 @@ def _digest(id: str, value: SecretText) -> str | None:
 
 
 def summary(secrets: Secrets) -> tuple[SecretStatus, ...]:
-    """Build `status.secrets`."""
     current = secrets.current
     times = retirements(current, secrets.server_secrets, secrets.overlap) if current is not None else {}
     return tuple(
