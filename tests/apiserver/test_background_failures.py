@@ -14,6 +14,7 @@ from moorage.apiserver.controllers.gc import Collector
 from moorage.apiserver.controllers.namespaces import Namespaces
 from moorage.apiserver.server import Server
 from moorage.apiserver.storage import store
+from moorage.core.timestamps import utc_now
 
 server_module = import_module("moorage.apiserver.server")
 
@@ -49,10 +50,10 @@ def errors(logs):
 
 def test_certificates_load_without_an_empty_name_list(tmp_path, monkeypatch):
     """cryptography 51 refuses to build one."""
-    issued = tls.ensure_pki(tmp_path, ["localhost"], server_module._now())
+    issued = tls.ensure_pki(tmp_path, ["localhost"], utc_now())
     build = Mock(wraps=x509.SubjectAlternativeName)
     monkeypatch.setattr(tls.certificates, "alternative_names", lambda names: build([*map(x509.DNSName, names)]))
-    assert tls.ensure_pki(tmp_path, ["localhost"], server_module._now()) == issued
+    assert tls.ensure_pki(tmp_path, ["localhost"], utc_now()) == issued
     assert all(call.args[0] for call in build.call_args_list)
 
 

@@ -123,7 +123,7 @@ def set_back(monkeypatch: pytest.MonkeyPatch) -> Callable[[int], None]:
     """Set the server's clock back by some days. OpenSSL still verifies against the real time."""
     monkeypatch.setattr("moorage.apiserver.server._RENEWAL_INTERVAL", 0.01)
     return lambda days: monkeypatch.setattr(
-        "moorage.apiserver.server._now", lambda: datetime.now(UTC) - timedelta(days=days)
+        "moorage.apiserver.server.utc_now", lambda: datetime.now(UTC) - timedelta(days=days)
     )
 
 

@@ -83,13 +83,8 @@ class Addresses:
         elif requested != "None" and (not is_ip_address(requested) or self._moves(key, requested)):
             return []  # validation will reject it
         elif requested != "None" and not self._holds(key, requested) and (why := self._refused(requested, taken)):
-            return [
-                invalid_value(
-                    "spec.clusterIPs",
-                    spec.get("clusterIPs") or [requested],
-                    f"failed to allocate IP {requested}: {why}",
-                )
-            ]
+            shown = spec.get("clusterIPs") or [requested]
+            return [invalid_value("spec.clusterIPs", shown, f"failed to allocate IP {requested}: {why}")]
         spec["clusterIP"], spec["clusterIPs"] = requested, [requested]
         spec.setdefault("ipFamilies", [f"IPv{self._network.version}"])
         spec.setdefault("ipFamilyPolicy", "SingleStack")

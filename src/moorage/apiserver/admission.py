@@ -9,16 +9,16 @@ from dataclasses import dataclass
 from typing import Any
 
 from moorage.apiserver import strategy
-from moorage.apiserver.auth.reviews import user_wire
 from moorage.apiserver.errors import StatusError, bad_request, forbidden, internal
-from moorage.apiserver.patch import PatchError, json_patch
+from moorage.apiserver.patch import json_patch
 from moorage.apiserver.registry import Registry
-from moorage.apiserver.request import Request
+from moorage.apiserver.request import Request, user_wire
 from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.storage.watch_cache import Change, WatchCache
 from moorage.apiserver.views import ordered
 from moorage.apiserver.webhook import Caller, CallFailed, ConditionFailed, Webhook
 from moorage.core.meta import JsonObject
+from moorage.schema.patch.errors import PatchError
 
 _GROUP = "admissionregistration.k8s.io"
 _MUTATING = f"mutatingwebhookconfigurations.{_GROUP}"
@@ -91,12 +91,8 @@ class Webhooks:
         self._watch_cache = watch_cache
         self._registry = registry
         self._caller = caller
-        self._hooks: dict[str, list[Webhook]] = {}
-        watch_cache.listeners.append(self._on_change)
-        self.load()
-
-    def load(self) -> None:
         self._hooks = {storage: self._read(storage) for storage in (_MUTATING, _VALIDATING)}
+        watch_cache.listeners.append(self._on_change)
 
     def _on_change(self, change: Change) -> None:
         if change.storage in (_MUTATING, _VALIDATING):

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Protocol
 
 from moorage.apiserver import views
+from moorage.apiserver.admission import Webhooks
 from moorage.apiserver.apply import TypeMap
 from moorage.apiserver.auth.tokens import Tokens
 from moorage.apiserver.offload import Offloader
@@ -18,20 +19,6 @@ from moorage.apiserver.shape_cache import ShapeCache
 from moorage.apiserver.storage.watch_cache import Entry, WatchCache
 from moorage.apiserver.watcher import Watcher
 from moorage.core.meta import JsonObject
-
-
-class Admission(Protocol):
-    async def mutate(
-        self, request: Request, served: ServedType, obj: JsonObject, old: JsonObject | None, subresource: str
-    ) -> JsonObject:
-        """Return the object as the mutating webhooks change it."""
-        ...
-
-    async def validate(
-        self, request: Request, served: ServedType, obj: JsonObject | None, old: JsonObject | None, subresource: str
-    ) -> None:
-        """Raise StatusError if a webhook denies the request."""
-        ...
 
 
 class Reviewer(Protocol):
@@ -57,7 +44,7 @@ class Api:
     data_dir: Path
     tokens: Tokens
     reviews: Reviewer
-    admission: Admission
+    admission: Webhooks
     allocate: Callable[[ServedType, JsonObject], AbstractContextManager[None]]
     check_escalation: Check
     clock: Callable[[], datetime] = lambda: datetime.now(UTC)

@@ -11,7 +11,7 @@ from aiohttp import web
 
 from moorage.apiserver import routes
 from moorage.apiserver.api import Api
-from moorage.apiserver.audit import Audit, Audited
+from moorage.apiserver.audit import Audit
 from moorage.apiserver.auth.authentication import Authenticator, certificate_user, impersonated
 from moorage.apiserver.auth.authorization import Access
 from moorage.apiserver.codec import quoted_warnings
@@ -61,7 +61,7 @@ class App:
             )
             response = _status_response(internal("the request failed unexpectedly; see the server's log"))
         seconds = perf_counter() - started
-        self._audit.write(Audited(request, response.status, seconds))
+        self._audit.write(request, response.status, seconds)
         self._pages.count(request, response.status, seconds)
         if request.warnings:
             response.headers = response.headers + quoted_warnings(request.warnings)

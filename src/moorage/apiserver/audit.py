@@ -5,7 +5,6 @@ Lines are written before the response, but not synced. They survive a crash, but
 
 import os
 from contextlib import suppress
-from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import lru_cache
 from json.encoder import encode_basestring_ascii as _text
@@ -31,13 +30,6 @@ def _who(request: Request) -> str:
     return f'{text},"peer":{_text(request.peer)}'
 
 
-@dataclass(frozen=True, slots=True)
-class Audited:
-    request: Request
-    status: int
-    seconds: float
-
-
 class Audit:
     """Appends to one file, which is kept in two generations of 20 MiB."""
 
@@ -50,17 +42,16 @@ class Audit:
         self._size = os.fstat(self._file).st_size
         self._torn = False
 
-    def write(self, entry: Audited) -> None:
+    def write(self, request: Request, status: int, seconds: float) -> None:
         """Log a request if it is auditable. A disk error loses the line, but does not fail the request."""
-        request = entry.request
-        target = entry.request.target
-        if target.verb not in _WRITES and entry.status not in (401, 403) and target.resource != "secrets":
+        target = request.target
+        if target.verb not in _WRITES and status not in (401, 403) and target.resource != "secrets":
             return
         line = (
             f'{{"time":"{datetime.now(UTC).isoformat(timespec="milliseconds")}",{_who(request)},'
             f'"verb":{_text(target.verb)},"path":{_text(target.path)},'
             f'"dryRun":{"true" if request.query.get("dryRun") else "false"},'
-            f'"code":{entry.status},"ms":{entry.seconds * 1000:.1f}}}\n'
+            f'"code":{status},"ms":{seconds * 1000:.1f}}}\n'
         )
         with suppress(OSError):
             self._append(line.encode())

@@ -114,17 +114,13 @@ _SHOWN = 30
 def _unrecognized(what: str, why: str, body: bytes) -> str:
     cut = body[:_SHOWN]
     shown = "<empty>" if not body else cut.decode("utf-8", "replace") if body[:1] == b"{" else cut.hex()
-    return (
-        f"the object provided is unrecognized (must be of type {what}):"
-        f" {why} ({shown}{' ...' if len(body) > _SHOWN else ''})"
-    )
+    more = " ..." if len(body) > _SHOWN else ""
+    return f"the object provided is unrecognized (must be of type {what}): {why} ({shown}{more})"
 
 
 def _go_message(error: ValueError) -> str:
     """A parse error as Go's decoders word it."""
-    if not isinstance(error, json.JSONDecodeError):
-        if isinstance(error, UnicodeDecodeError):
-            return f"couldn't get version/kind; json parse error: {error}"
+    if not isinstance(error, json.JSONDecodeError | UnicodeDecodeError):
         return str(error)
     return f"couldn't get version/kind; json parse error: {go_json_error(error)}"
 

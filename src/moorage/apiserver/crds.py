@@ -1,7 +1,6 @@
 """The CRD controller: serves custom kinds, maintains their conditions and deletes their objects with them."""
 
 import asyncio
-from collections.abc import Iterable
 
 import structlog
 
@@ -75,7 +74,7 @@ class Definitions:
         known = self._serving.get(entry.key)
         if known is not None and known[1] == crd["spec"]:
             return
-        if not served_version(crd) or self._conflicts(crd):
+        if not crd["spec"]["versions"][0].get("served") or self._conflicts(crd):
             self._withdraw(entry.key)
             return
         served = served_type(crd, entry.rev)
@@ -187,12 +186,6 @@ class Definitions:
 
     def _retry_conflicts(self) -> None:
         """Retry CRDs with name conflicts after another CRD was deleted."""
-        for key in self._keys_waiting():
-            self._queue.put_nowait(key)
-
-    def _keys_waiting(self) -> Iterable[str]:
-        return [key for key in self._api.watch_cache.collections[STORAGE].order if key not in self._serving]
-
-
-def served_version(crd: JsonObject) -> bool:
-    return bool(crd["spec"]["versions"][0].get("served"))
+        for key in self._api.watch_cache.collections[STORAGE].order:
+            if key not in self._serving:
+                self._queue.put_nowait(key)

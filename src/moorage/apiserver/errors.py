@@ -2,7 +2,6 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any
 
 from moorage.core.meta import JsonObject, ResourceType
 from moorage.schema.fielderror import FieldError
@@ -61,11 +60,8 @@ class Subject:
 
     @property
     def details(self) -> JsonObject:
-        found: JsonObject = {}
-        for key, value in (("name", self.name), ("group", self.group), ("kind", self.word)):
-            if value:
-                found[key] = value
-        return found
+        members = {"name": self.name, "group": self.group, "kind": self.word}
+        return {key: value for key, value in members.items() if value}
 
 
 class NoSuchPage(StatusError):
@@ -83,6 +79,11 @@ def not_found(resource: ResourceType, name: str) -> StatusError:
 def no_such_resource() -> StatusError:
     """404 for a path below a built-in group that names no served resource."""
     return StatusError(404, "NotFound", "the server could not find the requested resource", {})
+
+
+def cannot_handle(resource: ResourceType, why: str) -> StatusError:
+    """400 for a body that does not decode into its kind."""
+    return bad_request(f'{resource.kind} in version "{resource.version}" cannot be handled as a {resource.kind}: {why}')
 
 
 def already_exists(resource: ResourceType, name: str) -> StatusError:
@@ -176,14 +177,3 @@ def storage_refused(full: bool, why: str) -> StatusError:
         return StatusError(507, "InsufficientStorage", message)
     message = f"the store cannot be written ({why}): reads go on, writes work again when the disk is writable"
     return StatusError(503, "ServiceUnavailable", message, {"retryAfterSeconds": 1})
-
-
-def success(details: dict[str, Any]) -> JsonObject:
-    """metav1.Status of a deletion that is complete."""
-    return {
-        "kind": "Status",
-        "apiVersion": "v1",
-        "metadata": {},
-        "status": "Success",
-        "details": details,
-    }

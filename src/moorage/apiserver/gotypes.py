@@ -4,6 +4,7 @@ import base64
 import binascii
 import re
 from collections.abc import Mapping
+from datetime import datetime
 from typing import Any, Final
 
 from moorage.apiserver.codec import go_type
@@ -161,7 +162,6 @@ def _quantity(value: Any) -> str:
 def _time(value: Any) -> str:
     if not isinstance(value, str):
         return f"json: cannot unmarshal {go_type(value)} into Go value of type string"
-    from datetime import datetime
 
     try:
         datetime.fromisoformat(value)

@@ -5,7 +5,7 @@ import secrets
 from collections.abc import Callable
 
 from moorage.apiserver.builtin import fields
-from moorage.apiserver.errors import StatusError, bad_request
+from moorage.apiserver.errors import bad_request
 from moorage.apiserver.gotypes import is_integer
 from moorage.apiserver.resource_info import ServedType
 from moorage.core import names
@@ -121,9 +121,7 @@ def validate(served: ServedType, obj: JsonObject) -> list[FieldError]:
     else:
         found += [invalid("metadata.name", name, why) for why in rule(name)]
     if served.resource.namespaced and meta.get("namespace"):
-        found += [
-            invalid("metadata.namespace", meta["namespace"], why) for why in names.dns1123_label(meta["namespace"])
-        ]
+        found += fields.invalid_each("metadata.namespace", meta["namespace"], names.dns1123_label(meta["namespace"]))
     found += fields.labels("metadata.labels", meta.get("labels"))
     return found + _annotations(meta) + _finalizers(served, meta) + _owners(meta)
 
@@ -177,11 +175,8 @@ def _finalizers(served: ServedType, meta: JsonObject) -> list[FieldError]:
             found.append(
                 invalid(f"{path}[{at}]", name, "name is neither a standard finalizer name nor is it fully qualified")
             )
-    both = {"orphan", "foregroundDeletion"} <= set(finalizers)
-    if both:
-        found.append(
-            invalid("metadata.finalizers", finalizers, "finalizer orphan and foregroundDeletion cannot be both set")
-        )
+    if {"orphan", "foregroundDeletion"} <= set(finalizers):
+        found.append(invalid(path, finalizers, "finalizer orphan and foregroundDeletion cannot be both set"))
     return found
 
 
@@ -212,14 +207,9 @@ def _owners(meta: JsonObject) -> list[FieldError]:
         if owner.get("controller"):
             named = f"{owner.get('kind')}/{owner.get('name')}"
             if controller:
-                found.append(
-                    invalid(
-                        "metadata.ownerReferences",
-                        Verbatim(go_json([_in_order(item) for item in meta["ownerReferences"]])),
-                        'Only one reference can have Controller set to true. Found "true" in references for '
-                        f"{controller} and {named}",
-                    )
-                )
+                shown = Verbatim(go_json([_in_order(item) for item in meta["ownerReferences"]]))
+                rule = "Only one reference can have Controller set to true"
+                found.append(invalid(path, shown, f'{rule}. Found "true" in references for {controller} and {named}'))
             controller = named
     return found
 
@@ -245,28 +235,13 @@ def validate_update(obj: JsonObject, old: JsonObject) -> list[FieldError]:
     return found
 
 
-def check_preconditions(obj: JsonObject, uid: str | None, version: str | None) -> str:
-    """Return the message of a failed precondition, or ""."""
-    meta = obj["metadata"]
-    if uid is not None and uid != meta.get("uid"):
-        return f"Precondition failed: UID in precondition: {uid}, UID in object meta: {meta.get('uid')}"
-    if version is not None and version != meta.get("resourceVersion"):
-        return (
-            f"Precondition failed: ResourceVersion in precondition: {version}, "
-            f"ResourceVersion in object meta: {meta.get('resourceVersion')}"
-        )
-    return ""
-
-
 def require_metadata(obj: JsonObject, kind: str) -> None:
     """Make sure that `metadata` is an object; raises 400 when it is something else."""
     meta = obj.get("metadata")
     if meta is None:
         obj["metadata"] = {}
     elif not isinstance(meta, dict):
-        raise StatusError(
-            400, "BadRequest", f"{kind} cannot be handled as a {kind}: json: cannot unmarshal into metadata"
-        )
+        raise bad_request(f"{kind} cannot be handled as a {kind}: json: cannot unmarshal into metadata")
     elif meta.get("generation") is not None and not is_integer(meta["generation"]):
         why = (
             f"json: cannot unmarshal number {meta['generation']} into Go struct field"

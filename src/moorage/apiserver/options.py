@@ -53,8 +53,8 @@ def list_options(request: Request) -> ListOptions:
     version = query.get("resourceVersion", "")
     match = query.get("resourceVersionMatch", "")
     token = query.get("continue", "")
-    limit = _number(query.get("limit", ""))
-    _number(query.get("timeoutSeconds", ""))  # unused for lists, but still validated
+    limit = parse_int(query.get("limit", ""))
+    parse_int(query.get("timeoutSeconds", ""))  # unused for lists, but still validated
     errors = _match_errors(version, match, token)
     if "sendInitialEvents" in query:
         errors.append(forbidden("sendInitialEvents", "sendInitialEvents is forbidden for list"))
@@ -87,7 +87,7 @@ def _match_errors(version: str, match: str, token: str) -> list[FieldError]:
     return found
 
 
-def _number(text: str) -> int:
+def parse_int(text: str) -> int:
     if not text:
         return 0
     try:
@@ -114,7 +114,7 @@ def read_token(token: str) -> tuple[int, str]:
     except (ValueError, KeyError, TypeError, binascii.Error) as error:
         why = go_json_error(error) if isinstance(error, ValueError) else str(error)
         raise bad_request(f"invalid continue token: continue key is not valid: {why}") from error
-    return (0 if version < 0 else version), start
+    return max(version, 0), start
 
 
 def check_write_options(request: Request) -> None:
@@ -169,7 +169,7 @@ def delete_options(request: Request) -> DeleteOptions:
         orphan = request.query["orphanDependents"] == "true"
     grace = body.get("gracePeriodSeconds")
     if grace is None and request.query.get("gracePeriodSeconds"):
-        grace = _number(request.query["gracePeriodSeconds"])
+        grace = parse_int(request.query["gracePeriodSeconds"])
     dry_run = body.get("dryRun") or ([request.query["dryRun"]] if request.query.get("dryRun") else [])
     _check_delete(policy, orphan, dry_run)
     if orphan is not None:
@@ -195,5 +195,5 @@ def _check_delete(policy: str, orphan: bool | None, dry_run: list[str]) -> None:
 def timeout_of(request: Request, default: float) -> float:
     """Seconds that a watch may last."""
     text = request.query.get("timeoutSeconds", "")
-    seconds = _number(text)
+    seconds = parse_int(text)
     return max(0.0, seconds) if seconds else default

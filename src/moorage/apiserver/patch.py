@@ -6,28 +6,17 @@ Like Kubernetes, JSON Patch also allows negative indexes and replacing a missing
 from collections.abc import Callable
 from typing import Any
 
+from moorage.apiserver.codec import go_type
 from moorage.core.jsoncopy import copied
 from moorage.schema.patch.errors import PatchError
-from moorage.schema.patch.strategic import strategic_merge
-
-__all__ = ["PatchError", "json_patch", "merge_patch", "strategic_merge"]
 
 _REFUSED = "the server rejected our request due to an error in our request"
-_GO_KINDS = {
-    bool: "bool",
-    int: "number",
-    float: "number",
-    str: "string",
-    list: "array",
-    dict: "object",
-    type(None): "null",
-}
 
 
 def merge_patch(obj: Any, patch: Any) -> Any:
     """Apply a merge patch. Raises PatchError (400) if a resource's patch is not an object."""
     if isinstance(obj, dict) and "apiVersion" in obj and not isinstance(patch, dict):
-        kind = _GO_KINDS[type(patch)]
+        kind = go_type(patch)
         text = f"error decoding patch: json: cannot unmarshal {kind} into Go value of type map[string]interface {{}}"
         raise PatchError(400, "BadRequest", text)
     return _merged(copied(obj), patch)
@@ -76,7 +65,7 @@ def _check_form(ops: Any) -> None:
     if isinstance(ops, list):
         wrong = [(op, "handlers.jsonPatchOp") for op in ops if not isinstance(op, dict)]
     for value, type_ in wrong:
-        text = f"error decoding patch: json: cannot unmarshal {_GO_KINDS[type(value)]} into Go value of type {type_}"
+        text = f"error decoding patch: json: cannot unmarshal {go_type(value)} into Go value of type {type_}"
         raise PatchError(400, "BadRequest", text)
 
 

@@ -131,11 +131,7 @@ class Registry:
 
     def of_kind(self, api_version: str, kind: str) -> ServedType | None:
         group, _, version = api_version.rpartition("/")
-        for served in self._types.values():
-            rt = served.resource
-            if rt.kind == kind and rt.group == group and rt.version == version:
-                return served
-        return None
+        return next((served for served in self._types.values() if served.resource[:3] == (group, version, kind)), None)
 
     def of_group_kind(self, api_version: str, kind: str) -> ServedType | None:
         """The kind by group and kind, whatever version is named."""
@@ -160,11 +156,8 @@ class Registry:
         if served and served.custom and target.subresource in {"status", "scale"} - served.subresources:
             raise not_found(served.resource, target.name)
         if served is None or (target.subresource and target.subresource not in served.subresources):
-            raise (
-                no_such_resource()
-                if target.group in self._builtin_groups and not (served and served.custom)
-                else NoSuchPage()
-            )
+            is_built_in = target.group in self._builtin_groups and not (served and served.custom)
+            raise no_such_resource() if is_built_in else NoSuchPage()
         scoped = served.resource.namespaced
         one_object = target.name and target.verb not in ("list", "watch")  # a field selector also sets the name
         if (scoped and one_object and not target.namespace) or (

@@ -5,6 +5,8 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from urllib.parse import parse_qsl, unquote
 
+from moorage.core.meta import JsonObject
+
 _LONG = 512
 """Paths of this length or longer are not cached."""
 _VERBS = {"GET": "get", "HEAD": "get", "POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
@@ -56,8 +58,7 @@ class Request:
 
     def flag(self, name: str) -> bool:
         """Read a boolean query parameter as Kubernetes does: a bare `?watch` is true."""
-        value = self.query.get(name)
-        return value is not None and value.lower() not in ("false", "0")
+        return _flag(self.query, name)
 
     @property
     def manager(self) -> str:
@@ -90,7 +91,7 @@ def parse_target(method: str, raw_path: str, query: Mapping[str, str]) -> Target
     read = _target if len(raw_path) < _LONG else _read_target
     if not query:
         return read(method, raw_path, False, "")
-    return read(method, raw_path, _watches(query), _selected_name(query))
+    return read(method, raw_path, _flag(query, "watch"), _selected_name(query))
 
 
 def _read_target(method: str, raw_path: str, watches: bool, selected: str) -> Target:
@@ -127,8 +128,8 @@ def _read_target(method: str, raw_path: str, watches: bool, selected: str) -> Ta
 _target = lru_cache(maxsize=4096)(_read_target)
 
 
-def _watches(query: Mapping[str, str]) -> bool:
-    value = query.get("watch")
+def _flag(query: Mapping[str, str], name: str) -> bool:
+    value = query.get(name)
     return value is not None and value.lower() not in ("false", "0")
 
 
@@ -143,3 +144,15 @@ def _selected_name(query: Mapping[str, str]) -> str:
         if term.startswith("metadata.name=") and not term.startswith("metadata.name=="):
             return term.removeprefix("metadata.name=")
     return ""
+
+
+def user_wire(user: User) -> JsonObject:
+    """authentication/v1 UserInfo."""
+    wire: JsonObject = {"username": user.name}
+    if user.uid:
+        wire["uid"] = user.uid
+    if user.groups:
+        wire["groups"] = list(user.groups)
+    if user.extra:
+        wire["extra"] = {key: list(values) for key, values in user.extra.items()}
+    return wire

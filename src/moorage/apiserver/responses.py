@@ -54,7 +54,7 @@ async def many(
             body = await api.offload.run(size, lambda: form.encode(Entry("", 0, body).parse()))
         return Response(200, body, form.media)
     return await api.offload.run(
-        size, lambda: Response(200, _all_formed(api, request, served, (form, entries, list_meta)), form.media)
+        size, lambda: Response(200, _all_formed(api, request, served, form, entries, list_meta), form.media)
     )
 
 
@@ -67,9 +67,8 @@ def _listed(api: Api, served: ServedType, entries: Sequence[Entry], list_meta: J
 
 
 def _all_formed(
-    api: Api, request: Request, served: ServedType, shown: tuple[Form, Sequence[Entry], JsonObject]
+    api: Api, request: Request, served: ServedType, form: Form, entries: Sequence[Entry], list_meta: JsonObject
 ) -> bytes:
-    form, entries, list_meta = shown
     objects = [object_of(api.registry, served, entry) for entry in entries]
     if form.shape == "table":
         response = table(api, request, served, form, objects, list_meta)

@@ -7,10 +7,8 @@ from moorage.apiserver.auth.tokenrequest import create_token
 from moorage.apiserver.errors import method_not_allowed, no_such_resource, not_supported
 from moorage.apiserver.handlers.binding import bind
 from moorage.apiserver.handlers.create import create
-from moorage.apiserver.handlers.delete import delete
-from moorage.apiserver.handlers.deletecollection import delete_collection
-from moorage.apiserver.handlers.get import get
-from moorage.apiserver.handlers.list import list_objects
+from moorage.apiserver.handlers.delete import delete, delete_collection
+from moorage.apiserver.handlers.list import get, list_objects
 from moorage.apiserver.handlers.logs import read_log
 from moorage.apiserver.handlers.patching import patch
 from moorage.apiserver.handlers.scale import get_scale, patch_scale, put_scale
@@ -62,9 +60,7 @@ async def serve(api: Api, request: Request) -> Response:
     if target.name and target.verb == "create" and not target.subresource:
         raise method_not_allowed()
     if verb is None or (not target.name and target.verb in ("update", "patch")):
-        raise (
-            not_supported(served.resource, target.verb)
-            if served.custom and target.subresource
-            else method_not_allowed()
-        )
+        if served.custom and target.subresource:
+            raise not_supported(served.resource, target.verb)
+        raise method_not_allowed()
     return await verb(api, request, served)

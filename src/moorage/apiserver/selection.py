@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 from typing import Any
 
+from moorage.apiserver import scalepaths
 from moorage.apiserver.errors import bad_request
 from moorage.apiserver.registry import Registry, key_of_target
 from moorage.apiserver.request import Request
@@ -80,19 +81,13 @@ def value_at(obj: Any, path: str) -> str:
         return str((obj.get("source") or {}).get("component") or obj.get("reportingComponent") or "")
     if path in ("status.successful", "status.replicas"):
         path = {"status.successful": "status.succeeded"}.get(path, path)
-        return str(_walk(obj, path) or 0)
+        return str(scalepaths.value_at(obj, path) or 0)
     if path == "spec.hostNetwork":
-        return "true" if _walk(obj, path) else "false"
-    value = _walk(obj, path)
+        return "true" if scalepaths.value_at(obj, path) else "false"
+    value = scalepaths.value_at(obj, path)
     if isinstance(value, bool):
         return "true" if value else "false"
     return "" if value is None else str(value)
-
-
-def _walk(obj: Any, path: str) -> Any:
-    for part in path.split("."):
-        obj = obj.get(part) if isinstance(obj, dict) else None
-    return obj
 
 
 def selection(registry: Registry, served: ServedType, request: Request) -> Selection:

@@ -4,7 +4,7 @@ import asyncio
 import base64
 import json
 import os
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Mapping
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -31,13 +31,12 @@ from moorage.apiserver.storage.reserve import Reserve
 from moorage.apiserver.storage.store import WriteRefused
 from moorage.apiserver.storage.watch_cache import WatchCache
 from moorage.apiserver.tls import Pki, ensure_pki, signing_key
-from moorage.apiserver.webhook import Caller
-from moorage.core.meta import JsonObject
+from moorage.apiserver.webhook import Caller, Handler
+from moorage.core.timestamps import utc_now
 from moorage.files import create_directory, write_atomic
 from moorage.http.server import Listener
 from moorage.supervision import supervise
 
-Handler = Callable[[JsonObject], Awaitable[JsonObject]]
 _MIN_REVISIONS = 10_000
 _SWEEP = 5.0
 _RENEWAL_INTERVAL = 60.0
@@ -91,7 +90,7 @@ class Server:
         self.watch_cache = WatchCache(self._dir / "store.db")
         self.watch_cache.open(must_exist=any((self._dir / name).exists() for name in _SIGNS_OF_USE))
         try:
-            self.pki = ensure_pki(self._dir / "pki", self._names, _now())
+            self.pki = ensure_pki(self._dir / "pki", self._names, utc_now())
             self._tls = self.pki.server_context()
             self.app = self._assemble()
             self._listener = Listener(self.app, self._tls, unknown_method=unknown_method)
@@ -115,7 +114,7 @@ class Server:
     def _assemble(self) -> App:
         """Construct the components without starting them."""
         registry = Registry()
-        tokens = Tokens(signing_key(self._dir / "pki"), self.watch_cache, _now)
+        tokens = Tokens(signing_key(self._dir / "pki"), self.watch_cache, utc_now)
         self._access = Access(self.watch_cache)
         self.api = Api(
             self.watch_cache,
@@ -182,7 +181,7 @@ class Server:
 
     def _renew_certificates(self) -> None:
         """Renew the certificates that are due, without interrupting open connections."""
-        pki = ensure_pki(self.pki.folder, self._names, _now(), self.pki.authority)
+        pki = ensure_pki(self.pki.folder, self._names, utc_now(), self.pki.authority)
         if pki != self.pki:
             pki.load_into(self._tls)
             self.pki = pki
@@ -225,10 +224,6 @@ class Server:
         target = min(old, self.watch_cache.revision - _MIN_REVISIONS)
         if target > self.watch_cache.store.compacted + _MIN_REVISIONS // 10:
             await self.watch_cache.store.compact(target)
-
-
-def _now() -> datetime:
-    return datetime.now(UTC)
 
 
 def _base64(text: str) -> str:

@@ -6,7 +6,7 @@ Built-in kinds use the `builtin` package, and custom kinds their schema.
 from collections.abc import Sequence
 
 from moorage.apiserver import builtin, metadata
-from moorage.apiserver.errors import bad_request
+from moorage.apiserver.errors import cannot_handle
 from moorage.apiserver.gotypes import first_mismatch
 from moorage.apiserver.registry import OBJECT_META, Registry, check_gvk
 from moorage.apiserver.request import Request
@@ -54,12 +54,11 @@ def decode_object(
 
 
 def _check_metadata_types(registry: Registry, served: ServedType, obj: JsonObject) -> None:
-    rt = served.resource
     meta = obj["metadata"]
     if any(error.type is ErrorType.TYPE_INVALID for error in registry.object_meta.validate(meta).errors):
         schema = registry.definitions[OBJECT_META]
         if why := first_mismatch(schema, registry.definitions, {"kind": "ObjectMeta", **meta}):
-            raise bad_request(f'{rt.kind} in version "{rt.version}" cannot be handled as a {rt.kind}: {why}')
+            raise cannot_handle(served.resource, why)
 
 
 def _drop_repeated_owners(request: Request, meta: JsonObject) -> None:
@@ -94,20 +93,14 @@ def report_fields(request: Request, served: ServedType, problems: Sequence[str])
     if not problems or mode == "Ignore":
         return
     if mode == "Strict":
-        rt = served.resource
-        raise bad_request(
-            f'{rt.kind} in version "{rt.version}" cannot be handled as a {rt.kind}: '
-            f"strict decoding error: {', '.join(problems)}"
-        )
+        raise cannot_handle(served.resource, f"strict decoding error: {', '.join(problems)}")
     request.warnings.extend(problems[:_SHOWN_WARNINGS])
 
 
 def check_types(served: ServedType, obj: JsonObject) -> None:
     """Raise 400 if a field of a built-in kind has another JSON type than its Go struct."""
-    if any(error.type is ErrorType.TYPE_INVALID for error in served.structural.validate(obj).errors):
-        rt = served.resource
-        if why := first_mismatch(served.schema, served.definitions, obj):
-            raise bad_request(f'{rt.kind} in version "{rt.version}" cannot be handled as a {rt.kind}: {why}')
+    if has_wrong_types(served, obj) and (why := first_mismatch(served.schema, served.definitions, obj)):
+        raise cannot_handle(served.resource, why)
 
 
 def default(served: ServedType, obj: JsonObject) -> None:

@@ -29,9 +29,10 @@ def is_plain(served: ServedType, entry: Entry) -> bool:
 
 def object_of(registry: Registry, served: ServedType, entry: Entry) -> JsonObject:
     """Return a converted copy of the object."""
-    if is_plain(served, entry):
-        return entry.parse()
     obj = entry.parse()
+    if is_plain(served, entry):
+        return obj
+
     if served.custom:
         obj["apiVersion"] = served.resource.api_version
         strategy.prune(registry, served, obj)

@@ -228,24 +228,20 @@ def _refused(status: int) -> str:
 
 
 def _response(result: Any, uid: str) -> JsonObject:
+    expected = "expected webhook response of admission.k8s.io/v1, Kind=AdmissionReview"
     if not isinstance(result, dict) or result.get("kind") != "AdmissionReview":
-        raise CallFailed(
-            "received invalid webhook response: expected webhook response of admission.k8s.io/v1, Kind=AdmissionReview"
-        )
+        raise _invalid(expected)
     if result.get("apiVersion") != "admission.k8s.io/v1":
-        raise CallFailed(
-            "received invalid webhook response: expected webhook response of admission.k8s.io/v1, "
-            f"Kind=AdmissionReview, got {result.get('apiVersion')}, Kind=AdmissionReview"
-        )
+        raise _invalid(f"{expected}, got {result.get('apiVersion')}, Kind=AdmissionReview")
     response = result.get("response")
     if not isinstance(response, dict):
-        raise CallFailed("received invalid webhook response: webhook response was absent")
+        raise _invalid("webhook response was absent")
     if response.get("uid") != uid:
-        raise CallFailed(
-            f'received invalid webhook response: expected response.uid="{uid}", got "{response.get("uid", "")}"'
-        )
+        raise _invalid(f'expected response.uid="{uid}", got "{response.get("uid", "")}"')
     if response.get("patch") and not response.get("patchType"):
-        raise CallFailed(
-            "received invalid webhook response: webhook returned response.patch but not response.patchType"
-        )
+        raise _invalid("webhook returned response.patch but not response.patchType")
     return response
+
+
+def _invalid(why: str) -> CallFailed:
+    return CallFailed(f"received invalid webhook response: {why}")

@@ -240,7 +240,7 @@ def _check_preconditions(edit: Edit, obj: JsonObject, old: JsonObject) -> None:
 
 
 def other_uid(rt: ResourceType, key: Key, old: JsonObject, uid: str) -> StatusError:
-    why = metadata.check_preconditions(old, uid, None)
+    why = f"Precondition failed: UID in precondition: {uid}, UID in object meta: {old['metadata'].get('uid')}"
     head = (
         "StorageError: invalid object, Code: 4, Key:"
         f" /registry/{rt.plural}/{key}, ResourceVersion: 0, AdditionalErrorMsg: "
@@ -268,11 +268,8 @@ def check_namespace(api: Api, served: ServedType, obj: JsonObject) -> None:
         raise not_found(NAMESPACES, namespace)
     if b'"deletionTimestamp":' in entry.raw and entry.parse()["metadata"].get("deletionTimestamp"):
         name = obj["metadata"].get("name") or obj["metadata"].get("generateName") or ""
-        refused = forbidden(
-            served.resource,
-            name,
-            f"unable to create new content in namespace {namespace} because it is being terminated",
-        )
+        refusal = f"unable to create new content in namespace {namespace} because it is being terminated"
+        refused = forbidden(served.resource, name, refusal)
         why = f"namespace {namespace} is being terminated"
         cause = {"reason": "NamespaceTerminating", "message": why, "field": "metadata.namespace"}
         raise StatusError(403, "Forbidden", refused.message, {**(refused.details or {}), "causes": [cause]})

@@ -5,11 +5,12 @@ Writes are fenced by leadership and update the cache immediately, so a reconcile
 
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
+from datetime import datetime
 from typing import TYPE_CHECKING
 
 from moorage.core.digest import json_digest
 from moorage.core.meta import JsonObject, Key, ResourceType, is_terminating, key_of
+from moorage.core.timestamps import utc_now
 from moorage.kube.client import Client, PatchType
 from moorage.kube.errors import Conflict, NotFound
 
@@ -89,10 +90,6 @@ def _full_digest(manifest: JsonObject, mark: str) -> str:
     return json_digest(manifest) if manifest.get("kind") == "Secret" else mark
 
 
-def _utc_now() -> datetime:
-    return datetime.now(UTC)
-
-
 @dataclass
 class ReconcileContext:
     """A reconcile's access to the cluster and to other servers.
@@ -114,7 +111,7 @@ class ReconcileContext:
     cache: Caches
     http: Sessions
     local: bool = False
-    clock: Callable[[], datetime] = _utc_now
+    clock: Callable[[], datetime] = utc_now
     leading: Callable[[], None] = lambda: None
     wrote: Callable[[], None] = lambda: None
     wakers: dict[ResourceType, Callable[[Key, float], None]] = field(default_factory=dict, repr=False)

@@ -16,9 +16,11 @@ from moorage.apiserver.builtin import (
     tidy,
     validate_builtin,
 )
-from moorage.apiserver.patch import PatchError, json_patch, merge_patch, strategic_merge
+from moorage.apiserver.patch import json_patch, merge_patch
 from moorage.core.meta import JsonObject, ResourceType
 from moorage.schema.fielderror import FieldError
+from moorage.schema.patch.errors import PatchError
+from moorage.schema.patch.strategic import strategic_merge
 from moorage.schema.patch.types import builtin_definitions
 from moorage.schema.structural import Structural
 

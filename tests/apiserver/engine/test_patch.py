@@ -7,7 +7,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorage.apiserver.patch import PatchError, json_patch, merge_patch, strategic_merge
+from moorage.apiserver.patch import json_patch, merge_patch
+from moorage.schema.patch.errors import PatchError
+from moorage.schema.patch.strategic import strategic_merge
 
 from .pipeline import Kinds, builtin_schema, records
 

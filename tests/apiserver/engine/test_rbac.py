@@ -2,7 +2,9 @@
 
 import pytest
 
-from moorage.apiserver.rbac import Attributes, Authorizer, RoleNotFound, aggregate, cluster_role_bindings, cluster_roles
+from moorage.apiserver.rbac.authorizer import Authorizer, RoleNotFound, aggregate
+from moorage.apiserver.rbac.bootstrap import cluster_role_bindings, cluster_roles
+from moorage.apiserver.rbac.rules import Attributes
 from moorage.core.meta import JsonObject
 
 GROUP = "rbac.authorization.k8s.io"

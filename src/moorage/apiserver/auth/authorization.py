@@ -4,8 +4,10 @@ import uuid
 
 from moorage.apiserver.api import Api
 from moorage.apiserver.controllers.worker import together
-from moorage.apiserver.errors import StatusError, forbidden, not_found
-from moorage.apiserver.rbac import Attributes, Authorizer, RoleNotFound, aggregate, cluster_role_bindings, cluster_roles
+from moorage.apiserver.errors import StatusError, Subject, forbidden, not_found
+from moorage.apiserver.rbac.authorizer import Authorizer, RoleNotFound, aggregate
+from moorage.apiserver.rbac.bootstrap import cluster_role_bindings, cluster_roles
+from moorage.apiserver.rbac.rules import Attributes
 from moorage.apiserver.request import ADMIN_GROUP, Request, Target, User
 from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.storage.watch_cache import Change, WatchCache
@@ -116,7 +118,6 @@ def refusal(user: User, target: Target) -> StatusError:
     resource = f"{target.resource}/{target.subresource}" if target.subresource else target.resource
     where = f' in the namespace "{target.namespace}"' if target.namespace else " at the cluster scope"
     why = f'User "{user.name}" cannot {target.verb} resource "{resource}" in API group "{target.group}"{where}'
-    full = f"{target.resource}.{target.group}" if target.group else target.resource
-    head = f'{full} "{target.name}" is forbidden' if target.name else f"{full} is forbidden"
-    details = {"name": target.name, "group": target.group, "kind": target.resource}
-    return StatusError(403, "Forbidden", f"{head}: {why}", {key: value for key, value in details.items() if value})
+    about = Subject(target.name, target.group, target.resource)
+    head = f'{about.qualified} "{target.name}" is forbidden' if target.name else f"{about.qualified} is forbidden"
+    return StatusError(403, "Forbidden", f"{head}: {why}", about.details)

@@ -7,7 +7,7 @@ from moorage.apiserver.auth.tokens import ISSUER, Tokens
 from moorage.apiserver.codec import decode, negotiate
 from moorage.apiserver.errors import bad_request, invalid
 from moorage.apiserver.registry import check_gvk
-from moorage.apiserver.request import Request, Response, Target, User
+from moorage.apiserver.request import Request, Response, Target, User, user_wire
 from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.storage.watch_cache import encode
 from moorage.apiserver.write import type_map
@@ -95,16 +95,8 @@ class Reviews:
         resource = spec.get("resourceAttributes")
         path = spec.get("nonResourceAttributes")
         if resource:
-            target = Target(
-                "",
-                resource.get("verb", ""),
-                resource.get("group", ""),
-                resource.get("version", ""),
-                resource.get("namespace", ""),
-                resource.get("resource", ""),
-                resource.get("name", ""),
-                resource.get("subresource", ""),
-            )
+            names = ("verb", "group", "version", "namespace", "resource", "name", "subresource")
+            target = Target("", **{name: resource.get(name, "") for name in names})
         else:
             target = Target((path or {}).get("path", ""), (path or {}).get("verb", ""))
         allowed, why = self._access.decide(user, target)
@@ -116,18 +108,6 @@ class Reviews:
             raise bad_request("no namespace on request")
         resource, path = self._access.rules(request.user, namespace)
         return {"resourceRules": resource, "nonResourceRules": path, "incomplete": False}
-
-
-def user_wire(user: User) -> JsonObject:
-    """authentication/v1 UserInfo."""
-    wire: JsonObject = {"username": user.name}
-    if user.uid:
-        wire["uid"] = user.uid
-    if user.groups:
-        wire["groups"] = list(user.groups)
-    if user.extra:
-        wire["extra"] = {key: list(values) for key, values in user.extra.items()}
-    return wire
 
 
 def _nameless(served: ServedType) -> ResourceType:

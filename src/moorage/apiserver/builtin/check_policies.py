@@ -21,6 +21,7 @@ from moorage.core.meta import JsonObject
 from moorage.schema.fielderror import Verbatim, duplicate, forbidden, go_json, invalid, required
 
 _RBAC = "rbac.authorization.k8s.io"
+_CIDR = "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)"
 _VERSIONS = ("v1", "v1beta1")
 
 
@@ -86,13 +87,11 @@ def _ip_block(path: str, block: Mapping[str, Any]) -> Errors:
     if not cidr:
         yield required(f"{path}.cidr")
     elif outer is None:
-        yield invalid(f"{path}.cidr", cidr, "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)")
+        yield invalid(f"{path}.cidr", cidr, _CIDR)
     for index, text in enumerate(block.get("except") or ()):
         inner = network(text)
         if inner is None:
-            yield invalid(
-                f"{path}.except[{index}]", text, "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)"
-            )
+            yield invalid(f"{path}.except[{index}]", text, _CIDR)
         elif outer is not None and not _inside(inner, outer):
             yield invalid(f"{path}.except[{index}]", text, "must be a strict subset of `cidr`")
 

@@ -17,12 +17,13 @@ from moorage.apiserver.handlers.delete import collect
 from moorage.apiserver.registry import CONFIG_MAPS, NAMESPACES, SERVICE_ACCOUNTS
 from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.storage.watch_cache import Change, Entry
-from moorage.core.conditions import Condition, from_wire, merge
+from moorage.core.conditions import Condition, false, from_wire, merge, true
 from moorage.core.meta import JsonObject, ResourceType
 
 INITIAL = ("default", "kube-system", "kube-public", "kube-node-lease")
 _RETRY = 1.0
 _CA = "kube-root-ca.crt"
+_FINALIZERS = "NamespaceFinalizersRemaining"
 log = structlog.get_logger(__name__)
 
 
@@ -75,7 +76,7 @@ class Namespaces:
             return
         obj = entry.parse()
         if obj["metadata"].get("deletionTimestamp"):
-            await self._finish(obj, entry)
+            await self._finish(entry)
         else:
             await self._create_defaults(key)
 
@@ -96,7 +97,7 @@ class Namespaces:
         obj = {"metadata": meta, "data": {"ca.crt": self._ca}}
         await self._put(CONFIG_MAPS, path, obj, entry.rev if entry else 0)
 
-    async def _finish(self, obj: JsonObject, entry: Entry) -> None:
+    async def _finish(self, entry: Entry) -> None:
         """Delete a terminating namespace's content, and finalize it once it is empty."""
         left = await self._empty(entry.key)
         entry_now = await self._api.watch_cache.settled("namespaces", entry.key)
@@ -148,36 +149,18 @@ def _conditions(left: list[tuple[ServedType, JsonObject]]) -> tuple[Condition, .
     holders = Counter(name for _, obj in left for name in obj["metadata"].get("finalizers") or ())
     remaining = ", ".join(f"{kind} has {number} resource instances" for kind, number in sorted(kinds.items()))
     holding = ", ".join(f"{name} in {number} resource instances" for name, number in sorted(holders.items()))
+
+    finalizers = false(_FINALIZERS, "ContentHasNoFinalizers", "All content-preserving finalizers finished")
+    if holders:
+        message = f"Some content in the namespace has finalizers remaining: {holding}"
+        finalizers = true(_FINALIZERS, "SomeFinalizersRemain", message)
+
+    parsed = "All legacy kube types successfully parsed"
+    deleted = "All content successfully deleted, may be waiting on finalization"
     return (
-        Condition(
-            "NamespaceDeletionDiscoveryFailure", "False", "ResourcesDiscovered", "All resources successfully discovered"
-        ),
-        Condition(
-            "NamespaceDeletionGroupVersionParsingFailure",
-            "False",
-            "ParsedGroupVersions",
-            "All legacy kube types successfully parsed",
-        ),
-        Condition(
-            "NamespaceDeletionContentFailure",
-            "False",
-            "ContentDeleted",
-            "All content successfully deleted, may be waiting on finalization",
-        ),
-        Condition(
-            "NamespaceContentRemaining", "True", "SomeResourcesRemain", f"Some resources are remaining: {remaining}"
-        ),
-        Condition(
-            "NamespaceFinalizersRemaining",
-            "True",
-            "SomeFinalizersRemain",
-            f"Some content in the namespace has finalizers remaining: {holding}",
-        )
-        if holders
-        else Condition(
-            "NamespaceFinalizersRemaining",
-            "False",
-            "ContentHasNoFinalizers",
-            "All content-preserving finalizers finished",
-        ),
+        false("NamespaceDeletionDiscoveryFailure", "ResourcesDiscovered", "All resources successfully discovered"),
+        false("NamespaceDeletionGroupVersionParsingFailure", "ParsedGroupVersions", parsed),
+        false("NamespaceDeletionContentFailure", "ContentDeleted", deleted),
+        true("NamespaceContentRemaining", "SomeResourcesRemain", f"Some resources are remaining: {remaining}"),
+        finalizers,
     )

@@ -17,11 +17,8 @@ async def create(api: Api, request: Request, served: ServedType) -> Response:
     check_write_options(request)
     obj, shape = await api.offload.run(len(request.body), lambda: _read(api, request, served))
 
-    def desired(_: JsonObject | None) -> JsonObject:
-        return obj
-
     key = key_of_target(served, request.target)
-    written = await create_object(api, Edit(served, key, request, desired, shape=shape))
+    written = await create_object(api, Edit(served, key, request, lambda _: obj, shape=shape))
     return await responses.one(api, request, served, written.entry, 201)
 
 

@@ -1,15 +1,16 @@
-"""DELETE of one object: preconditions, propagation policy, finalizers, grace."""
+"""DELETE of one object or a collection: preconditions, propagation policy, finalizers, grace."""
 
 from datetime import timedelta
 
 from moorage.apiserver import responses
 from moorage.apiserver.api import Api
 from moorage.apiserver.codec import negotiate
-from moorage.apiserver.errors import conflict, forbidden, not_found, success
+from moorage.apiserver.errors import StatusError, Subject, conflict, forbidden, not_found
 from moorage.apiserver.options import DeleteOptions, delete_options
 from moorage.apiserver.registry import CRDS, key_of_target
 from moorage.apiserver.request import ADMIN_GROUP, Request, Response, Target, User
 from moorage.apiserver.resource_info import ServedType
+from moorage.apiserver.selection import selection
 from moorage.apiserver.storage.watch_cache import Entry, Stale, encode
 from moorage.apiserver.views import ordered
 from moorage.apiserver.write import finished
@@ -38,15 +39,27 @@ async def delete(api: Api, request: Request, served: ServedType) -> Response:
     entry, gone = await delete_object(api, request, served, path, options)
     if gone and served.storage not in _RETURNS_OBJECT:
         meta = entry.parse()["metadata"]
-        details = {
-            "name": meta["name"],
-            "group": served.resource.group,
-            "kind": served.resource.plural,
-            "uid": meta["uid"],
-        }
-        body = encode(success({name: value for name, value in details.items() if value}))
-        return Response(200, body)
+        details = {**Subject.of(served.resource, meta["name"]).details, "uid": meta["uid"]}
+        status = {"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "details": details}
+        return Response(200, encode(status))
     return await responses.one(api, request, served, entry)
+
+
+async def delete_collection(api: Api, request: Request, served: ServedType) -> Response:
+    """Delete the selected objects and list them. Objects that are already gone are skipped."""
+    options = delete_options(request)
+    chosen = selection(api.registry, served, request)
+    entries = [
+        entry for entry in api.watch_cache.collections[served.storage].select(chosen.namespace) if chosen.matches(entry)
+    ]
+    listed_at = str(api.watch_cache.revision)
+    for entry in entries:
+        try:
+            await delete_object(api, request, served, entry.key, options)
+        except StatusError as error:
+            if error.code != 404:
+                raise
+    return await responses.many(api, request, served, entries, {"resourceVersion": listed_at})
 
 
 async def delete_object(
@@ -96,11 +109,8 @@ def _check_preconditions(served: ServedType, old: JsonObject, options: DeleteOpt
         )
     if why:
         shown = ResourceType("", rt.version, rt.kind, rt.kind)
-        raise conflict(
-            shown,
-            meta["name"],
-            f"{why}. The object might have been {'deleted and then recreated' if 'UID' in why else 'modified'}",
-        )
+        cause = "deleted and then recreated" if "UID" in why else "modified"
+        raise conflict(shown, meta["name"], f"{why}. The object might have been {cause}")
 
 
 def terminating(

@@ -1,5 +1,6 @@
 """API discovery, in both the legacy and the aggregated (`apidiscovery.k8s.io`) format."""
 
+import base64
 import hashlib
 from collections.abc import Mapping
 
@@ -112,7 +113,6 @@ def _sub_row(registry: Registry, served: ServedType, name: str) -> JsonObject:
 
 
 def _hash(text: str) -> str:
-    import base64
 
     return base64.b64encode(hashlib.sha256(text.encode()).digest()[:8]).decode()
 

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from moorage.apiserver.api import Api
 from moorage.apiserver.errors import bad_request, invalid, not_found
+from moorage.apiserver.options import parse_int
 from moorage.apiserver.registry import key_of_target
 from moorage.apiserver.request import Request, Response
 from moorage.apiserver.resource_info import ServedType
@@ -73,18 +74,15 @@ def _options(api: Api, request: Request, pod: JsonObject) -> LogOptions:
         raise invalid(_OPTIONS, pod["metadata"]["name"], errors)
     if seconds is not None:
         since = (api.clock() - timedelta(seconds=seconds)).isoformat()
-    flags = {name: request.flag(name) for name in ("follow", "previous", "timestamps")}
+    follow, previous, timestamps = map(request.flag, ("follow", "previous", "timestamps"))
     container = _container(pod, query.get("container", ""))
-    return LogOptions(container, flags["follow"], flags["previous"], tail, since, flags["timestamps"], limit)
+    return LogOptions(container, follow, previous, tail, since, timestamps, limit)
 
 
 def _number(text: str | None, name: str, least: int, errors: list[FieldError]) -> int | None:
     if not text:
         return None
-    try:
-        value = int(text)
-    except ValueError:
-        raise bad_request(f'strconv.ParseInt: parsing "{text}": invalid syntax') from None
+    value = parse_int(text)
     if value < least:
         errors.append(invalid_value(name, value, f"must be greater than {'or equal to ' if least == 0 else ''}0"))
     return value

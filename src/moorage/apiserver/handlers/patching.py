@@ -9,10 +9,10 @@ from moorage.apiserver import metadata, responses, strategy
 from moorage.apiserver.api import Api
 from moorage.apiserver.apply import ApplyConflict, ApplyInvalid, apply_object
 from moorage.apiserver.codec import Duplicates, decode, go_json_error, negotiate, parse_json
-from moorage.apiserver.errors import StatusError, bad_request, conflict, invalid, unsupported_media_type
+from moorage.apiserver.errors import StatusError, bad_request, conflict, invalid, too_large, unsupported_media_type
 from moorage.apiserver.gotypes import first_mismatch, go_print
 from moorage.apiserver.options import check_write_options
-from moorage.apiserver.patch import PatchError, json_patch, merge_patch, strategic_merge
+from moorage.apiserver.patch import json_patch, merge_patch
 from moorage.apiserver.registry import check_patched_version, key_of_target
 from moorage.apiserver.request import Request, Response
 from moorage.apiserver.resource_info import ServedType
@@ -20,6 +20,8 @@ from moorage.apiserver.write import Edit, Written, type_map, write_object
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.schema.fielderror import forbidden, required
 from moorage.schema.fielderror import invalid as invalid_value
+from moorage.schema.patch.errors import PatchError
+from moorage.schema.patch.strategic import strategic_merge
 
 JSON_PATCH = "application/json-patch+json"
 MERGE = "application/merge-patch+json"
@@ -66,7 +68,11 @@ def patch_edit(api: Api, request: Request, served: ServedType, media: str) -> Ed
 
     def desired(current: JsonObject | None) -> JsonObject:
         assert current is not None
-        return checked(api, request, served, _patched(change, current), key)
+        try:
+            result = change(current)
+        except PatchError as error:
+            raise StatusError(error.code, error.reason, error.message) from error
+        return checked(api, request, served, result, key)
 
     return Edit(served, key, request, desired, request.target.subresource)
 
@@ -81,13 +87,6 @@ class Patched:
 
 
 Change = Callable[[JsonObject], Patched]
-
-
-def _patched(change: Change, current: JsonObject) -> Patched:
-    try:
-        return change(current)
-    except PatchError as error:
-        raise StatusError(error.code, error.reason, error.message) from error
 
 
 def checked(api: Api, request: Request, served: ServedType, result: Patched, key: Key) -> JsonObject:
@@ -128,7 +127,7 @@ def _changer(request: Request, served: ServedType, media: str) -> Change:
     if media == JSON_PATCH:
         if isinstance(body, list) and len(body) > _TOO_MANY_OPS:
             why = f"The allowed maximum operations in a JSON patch is {_TOO_MANY_OPS}, got {len(body)}"
-            raise StatusError(413, "RequestEntityTooLarge", why)
+            raise too_large(why)
         return lambda current: _whole(json_patch(current, body))
     if not isinstance(body, dict):
         raise bad_request("error decoding patch: the patch must be an object")
@@ -182,10 +181,8 @@ async def apply(api: Api, request: Request, served: ServedType, key: Key) -> Wri
             raise bad_request(str(error)) from error
 
     may_create = not request.target.subresource
-    return await write_object(
-        api,
-        Edit(served, key, request, desired, request.target.subresource, tracked=False, may_create=may_create),
-    )
+    edit = Edit(served, key, request, desired, request.target.subresource, tracked=False, may_create=may_create)
+    return await write_object(api, edit)
 
 
 def _configuration(request: Request, served: ServedType, key: Key) -> JsonObject:

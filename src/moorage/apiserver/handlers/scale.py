@@ -8,7 +8,7 @@ from moorage.apiserver.errors import StatusError, bad_request, conflict, invalid
 from moorage.apiserver.handlers.patching import JSON_PATCH, MERGE, STRATEGIC
 from moorage.apiserver.metadata import require_name
 from moorage.apiserver.options import check_write_options
-from moorage.apiserver.patch import PatchError, json_patch, merge_patch
+from moorage.apiserver.patch import json_patch, merge_patch
 from moorage.apiserver.registry import key_of_target
 from moorage.apiserver.request import Request, Response
 from moorage.apiserver.resource_info import ServedType
@@ -18,6 +18,7 @@ from moorage.apiserver.write import Edit, write_object
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.core.selectors import text_of
 from moorage.schema.fielderror import invalid as invalid_value
+from moorage.schema.patch.errors import PatchError
 
 _SCALE = ResourceType("autoscaling", "v1", "Scale", "scales")
 
@@ -47,15 +48,12 @@ def _selector(served: ServedType, obj: JsonObject, places: dict[str, str]) -> st
 
 
 async def get_scale(api: Api, request: Request, served: ServedType) -> Response:
-    """Handle a GET of the `scale` subresource.
-
-    Raises:
-        StatusError: 404, also when an object has no replicas (where Kubernetes answers 500).
-    """
+    """Raise 404 also if the object has no replicas, where Kubernetes answers 500."""
     negotiate(request.headers, request.query)
     entry = api.watch_cache.get(served.storage, str(key_of_target(served, request.target)))
     if entry is None:
         raise not_found(served.resource, request.target.name)
+
     scale = scale_of(served, api.read(served, entry))
     if served.custom and "replicas" not in scale["spec"]:
         why = f'the spec replicas field "{paths(served)["specReplicasPath"]}" does not exist'
@@ -64,21 +62,11 @@ async def get_scale(api: Api, request: Request, served: ServedType) -> Response:
 
 
 async def put_scale(api: Api, request: Request, served: ServedType) -> Response:
-    """Handle a PUT of the `scale` subresource.
-
-    Raises:
-        StatusError: 400, 404, 409, 415, 422.
-    """
     sent, _ = decode(request.body, request.headers.get("content-type", ""), "Scale")
     return await _write(api, request, served, lambda _: sent)
 
 
 async def patch_scale(api: Api, request: Request, served: ServedType) -> Response:
-    """Handle a PATCH of the `scale` subresource.
-
-    Raises:
-        StatusError: 400, 404, 409, 415, 422.
-    """
     media = request.headers.get("content-type", "").partition(";")[0].strip().lower()
     if media not in (JSON_PATCH, MERGE, STRATEGIC):
         raise unsupported_media_type((JSON_PATCH, MERGE, STRATEGIC))

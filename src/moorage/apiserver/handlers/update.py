@@ -32,12 +32,10 @@ async def update(api: Api, request: Request, served: ServedType) -> Response:
     if unconditional_refused(served) and not obj["metadata"].get("resourceVersion"):
         await _require_version(api, served, obj, str(key))
 
-    def desired(_: JsonObject | None) -> JsonObject:
-        return copied(obj)
-
     may_create = not sub and (served.resource.group, served.resource.plural) in _CREATE_ON_UPDATE
     retry = not obj["metadata"].get("resourceVersion")
-    written = await write_object(api, Edit(served, key, request, desired, sub, may_create=may_create, retry=retry))
+    edit = Edit(served, key, request, lambda _: copied(obj), sub, may_create=may_create, retry=retry)
+    written = await write_object(api, edit)
     return await responses.one(api, request, served, written.entry, 201 if written.created else 200)
 
 

@@ -40,11 +40,6 @@ class WatchOptions:
 
 
 async def watch(api: Api, request: Request, served: ServedType) -> Response:
-    """A stream of events.
-
-    Raises:
-        StatusError: 400, 406, 410, 422, 429, 504.
-    """
     chosen = selection(api.registry, served, request)
     form = negotiate(request.headers, request.query)
     options = _options(api, request)

@@ -11,8 +11,6 @@ from moorage.apiserver.openapi.paths import NEEDED, paths_of
 from moorage.apiserver.resource_info import ServedType
 from moorage.core.meta import JsonObject
 
-__all__ = ["openapi_v2", "openapi_v3", "openapi_v3_index"]
-
 _INFO = {"title": "Moorage", "version": "v1"}
 
 
@@ -129,11 +127,7 @@ def _v2_operation(operation: JsonObject) -> JsonObject:
         name: value for name, value in operation.items() if name not in ("requestBody", "responses", "parameters")
     }
     content = (operation.get("requestBody") or {}).get("content") or {}
-    body = (
-        [{"name": "body", "in": "body", "schema": _v2_schema(next(iter(content.values()))["schema"])}]
-        if content
-        else []
-    )
+    body = [{"name": "body", "in": "body", "schema": _v2_content(content)}] if content else []
     result["parameters"] = body + [_v2_parameter(one) for one in operation["parameters"]]
     result["consumes"], result["produces"] = list(content) or ["*/*"], ["application/json", "application/yaml"]
     result["responses"] = {code: _v2_response(response) for code, response in operation["responses"].items()}
@@ -144,4 +138,8 @@ def _v2_response(response: JsonObject) -> JsonObject:
     content = response.get("content")
     if not content:
         return response
-    return {"description": response["description"], "schema": _v2_schema(next(iter(content.values()))["schema"])}
+    return {"description": response["description"], "schema": _v2_content(content)}
+
+
+def _v2_content(content: JsonObject) -> Any:
+    return _v2_schema(next(iter(content.values()))["schema"])

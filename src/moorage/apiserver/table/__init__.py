@@ -9,8 +9,6 @@ from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.table import cells, jsonpath, podcells
 from moorage.core.meta import JsonObject
 
-__all__ = ["to_table"]
-
 _NAME_TEXT = "Name must be unique within a namespace."
 _AGE: JsonObject = {"name": "Age", "type": "date", "jsonPath": ".metadata.creationTimestamp"}
 _NAME: JsonObject = {"name": "Name", "type": "string", "format": "name", "description": _NAME_TEXT, "priority": 0}

@@ -71,15 +71,8 @@ def deployment(obj: JsonObject, now: datetime) -> Cells:
     spec = obj["spec"]
     status = obj.get("status") or {}
     ready = f"{status.get('readyReplicas', 0)}/{spec.get('replicas', 0)}"
-    counts = [status.get("updatedReplicas", 0), status.get("availableReplicas", 0)]
-    return [
-        _name(obj),
-        ready,
-        *counts,
-        age(obj, now),
-        *_containers(spec["template"]),
-        selector_text(spec.get("selector")),
-    ]
+    head = [_name(obj), ready, status.get("updatedReplicas", 0), status.get("availableReplicas", 0), age(obj, now)]
+    return [*head, *_containers(spec["template"]), selector_text(spec.get("selector"))]
 
 
 def replica_set(obj: JsonObject, now: datetime) -> Cells:
@@ -210,11 +203,8 @@ def event(obj: JsonObject, now: datetime) -> Cells:
     if series := obj.get("series"):
         last = last or series.get("lastObservedTime")
         count = series.get("count", count)
-    what = (
-        f"{about.get('kind', '').lower()}/{about.get('name', '')}"
-        if about.get("name")
-        else about.get("kind", "").lower()
-    )
+    kind = about.get("kind", "").lower()
+    what = f"{kind}/{about['name']}" if about.get("name") else kind
     component = source.get("component") or obj.get("reportingComponent") or obj.get("reportingController") or ""
     host = source.get("host") or obj.get("reportingInstance") or ""
     head = [since(last or first, now), obj.get("type", ""), obj.get("reason", ""), what, about.get("fieldPath", "")]
@@ -236,9 +226,8 @@ def network_policy(obj: JsonObject, now: datetime) -> Cells:
     return [_name(obj), selector_text((obj.get("spec") or {}).get("podSelector")), age(obj, now)]
 
 
-def dated(obj: JsonObject, now: datetime) -> Cells:
+def dated(obj: JsonObject, _now: datetime) -> Cells:
     """Name and creation time: roles and CRDs."""
-    del now
     return [_name(obj), obj["metadata"].get("creationTimestamp")]
 
 

@@ -7,10 +7,11 @@ from aiohttp import web
 
 from moorage.core import json as wire
 from moorage.core.addresses import Network
+from moorage.core.timestamps import utc_now
 from moorage.http.server import BodyTooLarge, Handler, read_body
 from moorage.schema.review import Admission
 
-from .review import Malformed, Siblings, Webhooks, no_siblings, utc_now
+from .review import Malformed, Siblings, Webhooks, no_siblings
 
 BODY_LIMIT = 7 * 1024 * 1024
 """Enough for two objects of 3 MiB each and their envelope."""

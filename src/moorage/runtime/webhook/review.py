@@ -8,7 +8,7 @@ import base64
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import datetime
 from typing import Any, Literal, Protocol
 
 import structlog
@@ -17,6 +17,7 @@ from jsonpatch import JsonPatch
 from moorage.core import json as wire
 from moorage.core.addresses import Network, is_allowed
 from moorage.core.meta import JsonObject, ResourceType
+from moorage.core.timestamps import utc_now
 from moorage.runtime.overrides import override_warnings
 from moorage.schema.fielderror import FieldError
 from moorage.schema.nulls import with_emptied_blocks
@@ -44,10 +45,6 @@ class Siblings(Protocol):
 
 def no_siblings(_rt: ResourceType, _namespace: str, _shared: Collection[str] | None = None, /) -> Sequence[JsonObject]:
     return ()
-
-
-def utc_now() -> datetime:
-    return datetime.now(UTC)
 
 
 @dataclass(frozen=True)
