@@ -2,6 +2,8 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 
+from moorage.cinder.service.backends.storage_access import migration_secret
+from moorage.cinder.service.observe import vertical_autoscalers
 from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.outcome import Stalled
 from moorage.core.secret import SecretText
@@ -19,14 +21,12 @@ from .backend import manifests as backend_manifests
 from .backend.render import Unrenderable, render_files
 from .indices import parent_key
 from .service.backends.attached import AttachedBackend
-from .service.backends.migration import migration_secret
 from .service.backends.storage_access import MountedFiles, storage_access
 from .service.backup.render import BackupFiles, backup_deployment, backup_files
 from .service.backup.target import BackupTarget, backup_target
 from .service.connections.credentials import Secrets, secret_names
 from .service.connections.trials import trials_of
 from .service.pods import manifests
-from .service.pods.autoscaling import vertical_autoscalers
 from .service.pods.network import network_policy
 from .service.render import SharedObjects, render_shared
 from .types.backend import KIND as BACKEND

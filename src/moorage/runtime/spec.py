@@ -9,7 +9,7 @@ from pydantic import ValidationError
 from moorage.core.conditions import Condition
 from moorage.core.edits import HeldChange
 from moorage.core.health import Check
-from moorage.core.meta import JsonObject, Key, Ref, ResourceType, controller_of
+from moorage.core.meta import JsonObject, Key, Ref, ResourceType, controller_of, key_of
 from moorage.core.outcome import Outcome
 
 from .cache_reader import Caches as Caches
@@ -148,15 +148,14 @@ def owned_by(owner: ResourceType) -> Keys:
     return keys
 
 
-def by_index(resource: ResourceType, index: str, value: Callable[[JsonObject], str]) -> Keys:
-    """Enqueue the objects that `index` lists under `value(obj)`, unless that is empty."""
+def by_index(resource: ResourceType, index: str, value: Callable[[JsonObject], str] | None = None) -> Keys:
+    """Enqueue the objects that `index` lists under `value(obj)`, unless that is empty. The default is its key."""
 
     def keys(obj: JsonObject, caches: Caches) -> Iterable[Key]:
-        desired = value(obj)
+        desired = value(obj) if value else str(key_of(obj))
         if not desired:
             return ()
-        found = caches.list(resource, index=index, value=desired)
-        return [Key(item["metadata"].get("namespace", ""), item["metadata"]["name"]) for item in found]
+        return [key_of(item) for item in caches.list(resource, index=index, value=desired)]
 
     return keys
 

@@ -10,9 +10,9 @@ from pydantic import ValidationError
 from moorage.cinder import catalog
 from moorage.cinder.types.backend import KIND, CinderBackend, CinderBackendSpec
 from moorage.cinder.validation import check_options, check_storage, cinder_of
-from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject, value_at
 from moorage.openstack.options import check_option, is_stored
+from moorage.runtime.validation import with_defaults
 from moorage.schema.fielderror import FieldError, forbidden, invalid
 from moorage.schema.review import Admission, Finding, Review, Verdict, to_verdict
 from moorage.schema.structural import blocks_rules
@@ -25,13 +25,6 @@ MAX_NAME: Final = 35
 """The name part of the annotation `last-service-remove-<name>-job-uid` may have 63 characters."""
 MAX_NAMES: Final = 47
 """The name of the Job `<cinder>-<name>-service-remove` becomes a label value, which may have 63 characters."""
-
-
-def default(obj: JsonObject) -> JsonObject:
-    """Return a copy with the schema's defaults, for API servers that did not apply them."""
-    whole = copied(obj)
-    KIND.structural.default(whole)
-    return whole
 
 
 def validate(review: Review) -> Verdict:
@@ -121,5 +114,10 @@ def _cache_warnings(spec: CinderBackendSpec, cinder: JsonObject | None) -> Itera
 
 
 ADMISSION: Final = Admission(
-    KIND, default, validate, parent=cinder_of, meets=overlaps.overlap_keys, agrees=overlaps.agreements
+    KIND,
+    partial(with_defaults, KIND),
+    validate,
+    parent=cinder_of,
+    meets=overlaps.overlap_keys,
+    agrees=overlaps.agreements,
 )

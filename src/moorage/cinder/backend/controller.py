@@ -24,17 +24,13 @@ from .report import report
 from .state import FINALIZER, FORCE_RELEASE, BackendState, Plan
 
 
-def _full_name(obj: JsonObject) -> str:
-    return str(key_of(obj))
-
-
 def _labelled_backend(child: JsonObject) -> str:
     label = backend_label(child)
     return label and f"{key_of(child).namespace}/{label}"
 
 
 def _cinder_of_scheduler(deployment: JsonObject) -> str:
-    name = _full_name(deployment)
+    name = str(key_of(deployment))
     return name.removesuffix(f"-{SCHEDULER}") if name.endswith(f"-{SCHEDULER}") else ""
 
 
@@ -55,9 +51,9 @@ def _spec_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
 
 
 _WATCHES: Final = (
-    Watch(CINDER.resource, by_index(KIND.resource, indices.BACKENDS_OF, _full_name), _spec_changed),
+    Watch(CINDER.resource, by_index(KIND.resource, indices.BACKENDS_OF), _spec_changed),
     Watch(DEPLOYMENT, by_index(KIND.resource, indices.BACKENDS_OF, _cinder_of_scheduler), _baseline_changed),
-    Watch(SECRET, by_index(KIND.resource, indices.BACKENDS_WITH_KEY, _full_name)),
+    Watch(SECRET, by_index(KIND.resource, indices.BACKENDS_WITH_KEY)),
     *(
         Watch(kind, by_index(KIND.resource, indices.BACKENDS_BY_LABEL, _labelled_backend))
         for kind in indices.BACKEND_CHILD_KINDS

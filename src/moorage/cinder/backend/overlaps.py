@@ -6,7 +6,7 @@ from typing import Final
 
 from moorage.cinder import ceph
 from moorage.core.listing import join_limited
-from moorage.core.meta import JsonObject, text_at, value_at
+from moorage.core.meta import JsonObject, is_terminating, text_at, value_at
 
 _SHOWN: Final = 3
 _FALSE: Final = frozenset({"false", "no", "off", "0"})
@@ -71,7 +71,7 @@ def neighbors(obj: JsonObject, siblings: Sequence[JsonObject]) -> list[JsonObjec
     return [
         other
         for other in siblings
-        if text_at(other, "spec", "cinderRef", "name") == cinder and not other["metadata"].get("deletionTimestamp")
+        if text_at(other, "spec", "cinderRef", "name") == cinder and not is_terminating(other)
     ]
 
 

@@ -128,12 +128,8 @@ def _detaching(state: BackendState, outcome: Outcome) -> Report:
     phase: Phase = "RemovingService" if outcome.reason.startswith("ServiceRemove") else "Detaching"
     status = {**_identity(state, phase), "ready": False, "reason": outcome.reason, "message": outcome.message}
     kept = [item for item in state.stored if item.type not in ("Ready", SERVICE_UP, RECONCILING)]
-    return Report(
-        (*kept, false("Ready", "Detaching", outcome.message)),
-        {"volumeService": status, "findings": None},
-        state.events,
-        checks=(),
-    )
+    conditions = (*kept, false("Ready", "Detaching", outcome.message))
+    return Report(conditions, {"volumeService": status, "findings": None}, state.events, checks=())
 
 
 def _config_projected(state: BackendState, outcome: Outcome, hold: Hold | None) -> Condition | None:

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import partial
 from typing import Final
 
 from pydantic import ValidationError
@@ -11,21 +12,14 @@ from moorage.cinder.backend.edits import export_edits, pool_edits, warnings_for
 from moorage.cinder.types.backup_backend import KIND, CinderBackupBackendSpec
 from moorage.cinder.validation import check_options, check_storage, cinder_of
 from moorage.core.edits import Edit
-from moorage.core.jsoncopy import copied
-from moorage.core.meta import JsonObject, is_terminating, text_at, value_at
+from moorage.core.meta import is_terminating, text_at, value_at
 from moorage.openstack.options import check_option, is_stored
+from moorage.runtime.validation import with_defaults
 from moorage.schema.fielderror import invalid
 from moorage.schema.review import Admission, Finding, Review, Verdict, to_verdict
 from moorage.schema.structural import blocks_rules
 
 from .options import DENIED
-
-
-def default(obj: JsonObject) -> JsonObject:
-    """Return a copy with the schema's defaults, for API servers that did not apply them."""
-    whole = copied(obj)
-    KIND.structural.default(whole)
-    return whole
 
 
 def validate(review: Review) -> Verdict:
@@ -69,5 +63,9 @@ def _edits(old: CinderBackupBackendSpec, new: CinderBackupBackendSpec) -> Iterat
 
 
 ADMISSION: Final = Admission(
-    KIND, default, validate, parent=cinder_of, meets=lambda obj: [text_at(obj, "spec", "cinderRef", "name")]
+    KIND,
+    partial(with_defaults, KIND),
+    validate,
+    parent=cinder_of,
+    meets=lambda obj: [text_at(obj, "spec", "cinderRef", "name")],
 )

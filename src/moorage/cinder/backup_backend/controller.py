@@ -7,7 +7,7 @@ from moorage.cinder.types.backup_backend import KIND
 from moorage.cinder.types.service import KIND as CINDER
 from moorage.cinder.types.service import parse_cinder
 from moorage.core import conditions
-from moorage.core.meta import Key, key_of, status_of
+from moorage.core.meta import Key, status_of
 from moorage.core.outcome import Done
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import ControllerSpec, Watch, by_index
@@ -38,9 +38,7 @@ CONTROLLER: Final[ControllerSpec[BackupBackendState, NoReturn]] = ControllerSpec
     decide=lambda _state: Done(),
     apply=_apply,
     report=report,
-    watches=(
-        Watch(CINDER.resource, by_index(KIND.resource, indices.BACKUP_BACKENDS_OF, lambda obj: str(key_of(obj)))),
-    ),
+    watches=(Watch(CINDER.resource, by_index(KIND.resource, indices.BACKUP_BACKENDS_OF)),),
     paused_with=lambda backend, caches: [caches.get(CINDER.resource, indices.parent_key(backend))],
     indices=indices.BACKUP_INDICES,
 )

@@ -9,7 +9,7 @@ from moorage.cinder.service.connections import queues
 from moorage.cinder.service.connections.transport import vhost_fault
 from moorage.cinder.service.holds import invariants
 from moorage.cinder.service.holds.edits import edit_warnings
-from moorage.cinder.service.upgrade.path import path_fault
+from moorage.cinder.service.upgrade.candidate import path_fault
 from moorage.cinder.types.service import KIND, PROFILE, Cinder
 from moorage.cinder.validation import check_addresses, check_ceph_pool
 from moorage.cinder.workload.memory import conversion_warnings

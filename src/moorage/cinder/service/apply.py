@@ -32,10 +32,8 @@ async def _perform(ctx: ReconcileContext, state: CinderState, action: Action) ->
     if isinstance(action, Prune):
         await prune(ctx, action.resource, action.base, action.current or None, owner=state.cinder.ref, keep=action.keep)
         return state
-    key = (
-        action.resource.kind,
-        key_of(action.live if isinstance(action, Remove | HandOver | TakeOver) else action.manifest).name,
-    )
+    target = action.live if isinstance(action, Remove | HandOver | TakeOver) else action.manifest
+    key = (action.resource.kind, key_of(target).name)
     live = {name: child for name, child in state.live.items() if name != key}
     if (child := await children.perform(ctx, action)) is not None:
         live[key] = child

@@ -46,10 +46,6 @@ def _cron_job_of(job: JsonObject) -> Iterable[str]:
     return [owner.uid] if owner is not None and owner.kind == CRON_JOB.kind else []
 
 
-def _full_name(obj: JsonObject) -> str:
-    return str(key_of(obj))
-
-
 def _by_purge_job(job: JsonObject, _caches: Caches) -> Iterable[Key]:
     labels = job["metadata"].get("labels") or {}
     if labels.get("app.kubernetes.io/name") == PROFILE.name and _cron_job_of(job):
@@ -57,7 +53,7 @@ def _by_purge_job(job: JsonObject, _caches: Caches) -> Iterable[Key]:
 
 
 def _by_key_secret(secret: JsonObject, caches: Caches) -> Iterable[Key]:
-    backends = caches.list(BACKUP_BACKEND.resource, index=indices.BACKUP_BACKENDS_WITH_KEY, value=_full_name(secret))
+    backends = caches.list(BACKUP_BACKEND.resource, index=indices.BACKUP_BACKENDS_WITH_KEY, value=str(key_of(secret)))
     return map(indices.parent_key, backends)
 
 
@@ -92,8 +88,8 @@ _WATCHES: Final = (
     *_PRUNING.watches,
     *(Watch(kind, owned(KIND)) for kind in (CONFIG_MAP, SERVICE, CRON_JOB, PDB, NETWORK_POLICY)),
     *(Watch(kind, owned(KIND), _of_cinder) for kind in indices.BACKEND_CHILD_KINDS),
-    Watch(SECRET, by_index(KIND.resource, _WITH_SECRET, _full_name)),
-    Watch(CONFIG_MAP, by_index(KIND.resource, _WITH_POLICY, _full_name)),
+    Watch(SECRET, by_index(KIND.resource, _WITH_SECRET)),
+    Watch(CONFIG_MAP, by_index(KIND.resource, _WITH_POLICY)),
     Watch(JOB, _by_purge_job),
     Watch(SECRET, _by_key_secret),
     Watch(BACKUP_BACKEND.resource, lambda backend, _caches: [indices.parent_key(backend)], declared_change),
@@ -136,7 +132,7 @@ def build_controller(host_mounts: Mapping[str, str] | None = None) -> Controller
         protect=_protect,
         # It runs the service of its backup backend.
         paused_with=lambda obj, caches: caches.list(
-            BACKUP_BACKEND.resource, index=indices.BACKUP_BACKENDS_OF, value=_full_name(obj)
+            BACKUP_BACKEND.resource, index=indices.BACKUP_BACKENDS_OF, value=str(key_of(obj))
         ),
         placement=Placement(condition="SecretsReady", optional_children=CREATED),
     )

@@ -9,7 +9,7 @@ from typing import Final
 
 from moorage.cinder.service.adoption import database as adoption
 from moorage.cinder.service.backends.decide import backends_projected, migration, orphans_removed, volume_services
-from moorage.cinder.service.backup.render import BackupFiles, backup_deployment, mounts_files
+from moorage.cinder.service.backup.render import BackupFiles, backup_deployment
 from moorage.cinder.service.backup.status import backup_job_names, missing_host_mount, monitor_fault, storage_hold
 from moorage.cinder.service.connections import decide as decide_trials
 from moorage.cinder.service.health.verdict import CATALOG_ENTRY_MISSING, request_failure
@@ -19,7 +19,7 @@ from moorage.cinder.service.pods.network import held_egress, network_policy
 from moorage.cinder.service.render import SharedObjects
 from moorage.cinder.service.state import CinderState, Plan, RuleResult
 from moorage.cinder.service.upgrade import gate, trial
-from moorage.cinder.service.upgrade.path import path_fault
+from moorage.cinder.service.upgrade.candidate import path_fault
 from moorage.cinder.types.service import PROFILE
 from moorage.cinder.workload.availability import has_ready_pod
 from moorage.cinder.workload.baseline import annotation_of, baseline_of
@@ -228,16 +228,11 @@ def api(state: CinderState) -> RuleResult:
         return Waiting("WaitingForDeployment", f"the change is rolled out to {waits_for} first", after=_POLL)
     cinder = state.cinder
     deployment = manifests.api(state.cinder, state.baseline)
-    plan = state.once(
-        "APIDeployment",
-        Ensure(SERVICE, workloads.service(cinder.instance)),
-        *(
-            autoscaled(deployment, state.owned(DEPLOYMENT))
-            if is_autoscaled(state)
-            else [Ensure(DEPLOYMENT, deployment)]
-        ),
-        Ensure(PDB, manifests.disruption_budget(cinder)),
+    rollout = (
+        autoscaled(deployment, state.owned(DEPLOYMENT)) if is_autoscaled(state) else [Ensure(DEPLOYMENT, deployment)]
     )
+    service = Ensure(SERVICE, workloads.service(cinder.instance))
+    plan = state.once("APIDeployment", service, *rollout, Ensure(PDB, manifests.disruption_budget(cinder)))
     return plan or _rollout(state, API, "WaitingForDeployment") or Satisfied("DeploymentReady")
 
 
@@ -327,14 +322,10 @@ def _prune(state: CinderState) -> Plan | None:
     actions = [
         Prune(CONFIG_MAP, item.base, item.name, KEEP) for item in (state.rendered.config, state.rendered.scripts)
     ]
-    if state.backup is None or (isinstance(state.backup, BackupFiles) and _runs_backup(state, state.backup)):
+    if state.backup is None or (isinstance(state.backup, BackupFiles) and state.runs_backup(state.backup)):
         current = state.backup.bundle.name if state.backup else ""
         actions.append(Prune(SECRET, f"{state.name}-{BACKUP}", current, 0))  # they hold the keys of detached backends
     return state.once("Prune", *actions)
-
-
-def _runs_backup(state: CinderState, files: BackupFiles) -> bool:
-    return mounts_files(state.owned(DEPLOYMENT, BACKUP), files)
 
 
 def _deployment(state: CinderState, component: str) -> JsonObject | None:

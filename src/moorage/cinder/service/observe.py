@@ -19,7 +19,6 @@ from moorage.cinder.service.connections.credentials import Secrets, secret_names
 from moorage.cinder.service.health.api_probe import api_health, probe_api
 from moorage.cinder.service.health.findings import CinderFindings, cinder_findings
 from moorage.cinder.service.pods import manifests
-from moorage.cinder.service.pods.autoscaling import vertical_autoscalers
 from moorage.cinder.service.render import render_shared
 from moorage.cinder.service.state import CinderState
 from moorage.cinder.service.upgrade.candidate import TRIAL, Candidate, candidate_of
@@ -52,8 +51,10 @@ from moorage.openstack.adoption.job import findings
 from moorage.openstack.database import CONNECTION_SECRET
 from moorage.openstack.database_cluster import observe_cluster
 from moorage.openstack.external.clusters import messaging_feature
+from moorage.openstack.external.feature import Feature
 from moorage.openstack.external.observe import observe_features
 from moorage.openstack.external.rules import common_features, referenced
+from moorage.openstack.external.vertical_autoscaling import vertical_feature
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, SECRET
 from moorage.openstack.trial.decide import in_effect_suffix, trial_suffix
 from moorage.openstack.trial.results import reported_results
@@ -124,13 +125,8 @@ async def observe(host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Ke
         cinder, ctx.cache.list(BACKUP_BACKEND.resource, index=indices.BACKUP_BACKENDS_OF, value=str(key))
     )
     migrates = bool(cinder.spec.volume.migrate_to)
-    needs_files = (
-        target
-        or (DEPLOYMENT.kind, f"{key.name}-{BACKUP}") in live
-        or migrates
-        or candidate
-        or cinder.spec.network_policy
-    )
+    runs_backup = (DEPLOYMENT.kind, f"{key.name}-{BACKUP}") in live
+    needs_files = target or runs_backup or migrates or candidate or cinder.spec.network_policy
     mounted = _mounted_files(ctx, cinder, backends) if needs_files else {}
     secrets = _secrets(ctx, cinder, target)
 
@@ -188,6 +184,17 @@ async def observe(host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Ke
     state = replace(state, probed=await probe_api(ctx, state), audit=await _audit(ctx, state))
     metrics.set_findings(KIND.kind, key, state.audit.findings)
     return await _with_pods(ctx, state, secrets) if _is_unsettled(state) else state
+
+
+def vertical_autoscalers(cinder: Cinder, deployments: Iterable[JsonObject]) -> Feature:
+    """Describe the autoscalers of those `deployments` that the Cinder owns."""
+    blocks = cinder.spec.deployments
+    settings = {
+        item["metadata"]["name"]: blocks.get(text_at(item, "spec", "selector", "matchLabels", _COMPONENT))
+        for item in deployments
+        if controlled_by(item, cinder.metadata.uid) and not is_terminating(item)
+    }
+    return vertical_feature(cinder.instance, settings)
 
 
 def _candidate(

@@ -7,7 +7,7 @@ from typing import Final
 
 from moorage.cinder.service.backends.combinations import backup_export_warnings, migration_warnings
 from moorage.cinder.service.backends.decide import MAX_LISTED
-from moorage.cinder.service.backup.render import BackupFiles, mounts_files
+from moorage.cinder.service.backup.render import BackupFiles
 from moorage.cinder.service.backup.status import backup_check, held_backup_change
 from moorage.cinder.service.config import policy_defaults
 from moorage.cinder.service.config.conf import overridden
@@ -22,7 +22,6 @@ from moorage.cinder.types.service import MAX_VOLUME_SERVICES
 from moorage.cinder.workload.diagnosis import DIAGNOSES
 from moorage.cinder.workload.findings import summarize
 from moorage.cinder.workload.memory import backup_warnings
-from moorage.cinder.workload.names import BACKUP
 from moorage.cinder.workload.storage_check import HELD_BACK, HOLD_REASONS
 from moorage.core.conditions import Condition, false, find, true
 from moorage.core.edits import CHANGE_HELD_BACK
@@ -189,17 +188,14 @@ def _backup_target(state: CinderState) -> JsonObject | None:
 
     if isinstance(files, SecretFault):
         return {**found, "phase": "WaitingForCredentials", "message": str(files)}
-    projected = isinstance(files, BackupFiles) and mounts_files(state.owned(DEPLOYMENT, BACKUP), files)
+    projected = isinstance(files, BackupFiles) and state.runs_backup(files)
     return {**found, "phase": "Projected" if projected else "Pending"}
 
 
 def _release_status(state: CinderState, database: Condition | None) -> JsonObject:
     """Return the fields that change. A refused or blocked release changes none."""
-    if (
-        database is None
-        or database is find(state.stored, "DatabaseReady")
-        or not isinstance(state.rendered, SharedObjects)
-    ):
+    is_stored = database is find(state.stored, "DatabaseReady")
+    if database is None or is_stored or not isinstance(state.rendered, SharedObjects):
         return {}
     release = state.cinder.spec.open_stack_release
     if database.is_true:

@@ -7,7 +7,7 @@ from typing import Literal
 
 from moorage.cinder.service.backends.attached import AttachedBackend
 from moorage.cinder.service.backends.storage_access import MountedFiles, StorageAccess
-from moorage.cinder.service.backup.render import BackupFiles
+from moorage.cinder.service.backup.render import BackupFiles, backup_secret
 from moorage.cinder.service.backup.target import BackupTarget
 from moorage.cinder.service.connections.trials import Trials
 from moorage.cinder.service.health.findings import CinderFindings
@@ -164,6 +164,10 @@ class CinderState:
     def once(self, step: Step, *actions: Action) -> Plan | None:
         """Plan a step unless this reconcile has applied it. Its actions write only what differs."""
         return None if step in self.done else Plan(step, actions)
+
+    def runs_backup(self, files: BackupFiles) -> bool:
+        """Whether the backup Deployment mounts these files."""
+        return backup_secret(self.owned(DEPLOYMENT, BACKUP)) == files.bundle.name
 
     def run_of(self, job_name: str) -> Run:
         return Run(self.live.get((JOB.kind, job_name)), self.pod_failures.get(job_name), self.trial_results)

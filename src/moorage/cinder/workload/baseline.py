@@ -11,7 +11,7 @@ from typing import Final
 from pydantic import ValidationError
 
 from moorage.cinder.types.service import GROUP, QueueType
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, text_at
 from moorage.openstack.types import DatabaseTLS, Image
 from moorage.schema.model import Model
 
@@ -54,7 +54,7 @@ class Baseline(Model):
 
 
 def annotation_of(deployment: JsonObject | None) -> str:
-    return str(((deployment or {}).get("metadata", {}).get("annotations") or {}).get(ANNOTATION, ""))
+    return text_at(deployment, "metadata", "annotations", ANNOTATION)
 
 
 def baseline_of(deployment: JsonObject | None) -> Baseline | None:

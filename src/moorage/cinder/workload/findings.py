@@ -29,17 +29,13 @@ def summarize(findings: Sequence[Finding] | None) -> list[JsonObject] | None:
     return [_entry(id, [*group]) for id, group in groupby(KINDS.in_order(findings), key=lambda finding: finding.id)]
 
 
-def _describe(findings: Sequence[Finding]) -> str:
-    texts = [printable(f"{finding.object}: {finding.message}"[:_MAX_LENGTH]) for finding in findings]
-    return join_limited(texts, _MAX_LISTED, "; ", before_rest="; ")
-
-
 def _entry(id: str, findings: Sequence[Finding]) -> JsonObject:
     repairs = {str(finding.repair) for finding in findings}
+    texts = [printable(f"{finding.object}: {finding.message}"[:_MAX_LENGTH]) for finding in findings]
     return {
         "id": id,
         "severity": KINDS[id].severity,
         "count": len(findings),
-        "message": _describe(findings),
+        "message": join_limited(texts, _MAX_LISTED, "; ", before_rest="; "),
         "fix": printable(repairs.pop()) if len(repairs) == 1 else _SEVERAL_REPAIRS,
     }

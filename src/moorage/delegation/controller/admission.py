@@ -2,9 +2,9 @@
 
 import re
 from collections.abc import Iterator
+from functools import partial
 from typing import Final
 
-from moorage.core.meta import JsonObject
 from moorage.core.names import dns1123_subdomain
 from moorage.delegation.models import is_plain_text
 from moorage.delegation.spiffe.ids import parse_pattern
@@ -15,10 +15,6 @@ from moorage.schema.review import Admission, Review, Verdict
 from .types import ADOPT, KIND, DelegatableService, Spec
 
 _UUID: Final = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
-
-
-def default(obj: JsonObject) -> JsonObject:
-    return with_defaults(KIND, obj)
 
 
 def validate(review: Review) -> Verdict:
@@ -67,4 +63,4 @@ def _check_exchange(spec: Spec) -> Iterator[FieldError]:
         yield required("spec.maxOperationLifetimeSeconds", "onBehalfOf needs a time limit; set one, such as 21600")
 
 
-ADMISSION: Final = Admission(KIND, default, validate, meets=lambda _obj: ())
+ADMISSION: Final = Admission(KIND, partial(with_defaults, KIND), validate, meets=lambda _obj: ())

@@ -5,8 +5,7 @@ from dataclasses import replace
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 
-from .errors import ReconcileError
-from .state import Observed, Write
+from .state import Observed, ReconcileError, Write
 
 
 async def apply(ctx: ReconcileContext, state: Observed, write: Write) -> Observed:

@@ -1,27 +1,31 @@
-"""Read the resource, its credentials, its client and the roles that it names."""
+"""Read the resource, its credentials, its client and the roles that it names, and probe the service."""
 
 from dataclasses import replace
+from functools import partial
 from typing import Final
 from weakref import WeakKeyDictionary
 
+from moorage.core.health import Check, Result
 from moorage.core.meta import Key, key_of
 from moorage.http.sessions import Sessions
 from moorage.kube.resources import SECRETS
 from moorage.openstack.identity.tokens import Tokens
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.probes import Probe
 from moorage.runtime.spec import Index
 
 from .credentials import Credentials, read_credentials
-from .errors import ReconcileError
-from .health import check_service
 from .registry import Registry
-from .state import Observed, marker
+from .state import Observed, ReconcileError, marker
 from .types import KIND
 
 BY_MARKER: Final = Index(KIND.resource, "marker", lambda obj: [marker(obj["metadata"]["uid"])])
 _TOKENS: Final[WeakKeyDictionary[Sessions, Tokens]] = WeakKeyDictionary()
 _LAST_CREDENTIALS: Final[WeakKeyDictionary[Sessions, dict[Key, tuple[str, Credentials]]]] = WeakKeyDictionary()
 """The UID of each resource, and the credentials that were last read for it."""
+_SERVICE: Final = "Service"
+_REJECTED: Final = "CredentialsRejected"
+_OUTAGES: Final = ("ServiceUnavailable", "KeystoneUnavailable")
 
 
 async def observe(ctx: ReconcileContext, key: Key) -> Observed | None:
@@ -72,3 +76,28 @@ async def _with_client(ctx: ReconcileContext, state: Observed, registry: Registr
     owners = ctx.cache.list(KIND.resource, index=BY_MARKER.name, value=client.description) if client else ()
     marked_by = str(key_of(owners[0])) if owners else ""
     return replace(state, registry=registry, client=client, role_ids=role_ids, marked_by=marked_by)
+
+
+async def check_service(ctx: ReconcileContext, state: Observed, registry: Registry, credentials: Credentials) -> Check:
+    """Check that the service can issue tokens, and has the client. Without its SVID, no token can be requested."""
+    target = f"{credentials.endpoint} {credentials.login.url}"
+    if state.failure and state.failure.reason == _REJECTED:  # a probe would add to the failed logins
+        return Check(_SERVICE, Result.FAILED, _REJECTED, state.failure.message, target)
+
+    inputs = (credentials, state.failure is None)
+    probe = Probe(_SERVICE, partial(_probe, registry, target), inputs, target)
+    return await ctx.probes.check(ctx, (KIND.resource, state.service.key), probe)
+
+
+async def _probe(registry: Registry, target: str) -> Check:
+    """Check the service's readiness, and then look up the client.
+
+    Readiness covers the store, the audit log and the trust bundle. The lookup covers Keystone.
+    """
+    try:
+        await registry.check_readiness()
+        await registry.get()
+    except ReconcileError as error:
+        result = Result.UNREACHABLE if error.outcome.reason in _OUTAGES else Result.FAILED
+        return Check(_SERVICE, result, error.outcome.reason, error.outcome.message, target)
+    return Check(_SERVICE, Result.PASSED, "ServiceResponds", "the delegation service is ready", target)

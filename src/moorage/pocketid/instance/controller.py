@@ -12,7 +12,6 @@ from moorage.core.outcome import Outcome
 from moorage.kube.resources import DEPLOYMENTS, PVCS, SECRETS, SERVICES
 from moorage.pocketid import metrics
 from moorage.pocketid.lifecycle.client_factory import key_source
-from moorage.pocketid.lifecycle.watches import own_key
 from moorage.pocketid.types.instance import FINALIZER, KIND
 from moorage.runtime.spec import ControllerSpec, Index, Report, Watch, by_index, owned
 
@@ -77,8 +76,8 @@ CONTROLLER: Final[ControllerSpec[InstanceState, Plan]] = ControllerSpec(
     optional_types=OPTIONAL_TYPES,
     watches=(
         *PRUNING.watches,
-        Watch(SECRETS, by_index(KIND.resource, BY_SECRET, own_key)),
-        Watch(PVCS, by_index(KIND.resource, BY_CLAIM, own_key)),
+        Watch(SECRETS, by_index(KIND.resource, BY_SECRET)),
+        Watch(PVCS, by_index(KIND.resource, BY_CLAIM)),
         Watch(SERVICES, owned(KIND)),
         Watch(DEPLOYMENTS, owned(KIND)),
         *(Watch(kind.resource, unblocked_instances, binding_changed) for kind in DEPENDENT_KINDS),

@@ -73,10 +73,6 @@ def referenced_keys(index: Index) -> Callable[[JsonObject, Caches], Iterable[Key
     return keys
 
 
-def own_key(obj: JsonObject) -> str:
-    return str(key_of(obj))
-
-
 def client_refs(group: JsonObject) -> Iterable[JsonObject]:
     return group["spec"].get("allowedOIDCClients") or ()
 

@@ -17,7 +17,6 @@ from moorage.pocketid.lifecycle.watches import (
     group_refs,
     instance_of,
     instance_watch,
-    own_key,
     reference_index,
     referenced_keys,
 )
@@ -47,7 +46,7 @@ _USING: Final = reference_index(KIND.resource, BY_API, api_refs)
 _WAITING: Final = Index(KIND.resource, BY_HOLDER, holder)
 _BY_REASON: Final = Index(KIND.resource, "pocketid-client-by-reason", lambda client: [ready_reason(client)])
 _HOLDER: Final = referenced_keys(_WAITING)
-_NAMED_BY: Final = by_index(KIND.resource, _NAMING.name, own_key)
+_NAMED_BY: Final = by_index(KIND.resource, _NAMING.name)
 _LISTED_BY: Final = referenced_keys(_LISTING)
 
 
@@ -110,7 +109,7 @@ CONTROLLER: Final[ControllerSpec[ClientState, Plan]] = ControllerSpec(
     watches=(
         instance_watch(KIND),
         Watch(USER_GROUP.resource, _by_group, _reference_changed),
-        Watch(API.resource, by_index(KIND.resource, _USING.name, own_key), _reference_changed),
+        Watch(API.resource, by_index(KIND.resource, _USING.name), _reference_changed),
         Watch(SECRETS, owned(KIND)),
         Watch(KIND.resource, _conflicting_clients, _claim_changed),
     ),

@@ -7,7 +7,7 @@ from moorage.core.meta import JsonObject, Key
 from moorage.kube.resources import SECRETS
 from moorage.pocketid.lifecycle.client_factory import expire_lists
 from moorage.pocketid.lifecycle.report import with_ready_metric
-from moorage.pocketid.lifecycle.watches import instance_of, instance_watch, own_key, reference_index
+from moorage.pocketid.lifecycle.watches import instance_of, instance_watch, reference_index
 from moorage.pocketid.types.user import FINALIZER, KIND
 from moorage.pocketid.types.usergroup import FINALIZER as GROUP_FINALIZER
 from moorage.runtime.spec import Caches, ControllerSpec, Index, Watch, by_index, owned
@@ -30,7 +30,7 @@ def _secrets_of(user: JsonObject) -> Iterable[JsonObject]:
 
 
 _READING: Final = reference_index(KIND.resource, "pocketid-user-by-secret", _secrets_of)
-_READ_BY: Final = by_index(KIND.resource, _READING.name, own_key)
+_READ_BY: Final = by_index(KIND.resource, _READING.name)
 _OWNING: Final = owned(KIND)
 
 

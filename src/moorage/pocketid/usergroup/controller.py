@@ -14,7 +14,6 @@ from moorage.pocketid.lifecycle.watches import (
     group_refs,
     instance_of,
     instance_watch,
-    own_key,
     reference_index,
     referenced_keys,
     successor_watch,
@@ -44,8 +43,8 @@ _NAMING: Final = reference_index(CLIENT.resource, BY_NAMED_GROUP, group_refs)
 _LISTING: Final = reference_index(KIND.resource, "pocketid-group-by-listed-client", client_refs)
 _USER_REFS: Final = reference_index(KIND.resource, "pocketid-group-by-user", _users_of)
 _MEMBER_NAMES: Final = Index(KIND.resource, "pocketid-group-by-person", _member_names, declared=True)
-_GROUPS_BY_USER: Final = by_index(KIND.resource, _USER_REFS.name, own_key)
-_LISTED_BY: Final = by_index(KIND.resource, _LISTING.name, own_key)
+_GROUPS_BY_USER: Final = by_index(KIND.resource, _USER_REFS.name)
+_LISTED_BY: Final = by_index(KIND.resource, _LISTING.name)
 _NAMED_BY: Final = referenced_keys(_NAMING)
 
 

@@ -47,7 +47,7 @@ class Placement:
 
     def cluster(self, obj: JsonObject, caches: Caches) -> str:
         """Return the target cluster's name, or "" for the management cluster and for a missing parent."""
-        return _referenced(self._owner(obj, caches), "targetClusterRef")
+        return text_at(self._owner(obj, caches), "spec", "targetClusterRef", "name")
 
     def is_placed(self, obj: JsonObject, caches: Caches) -> bool:
         """Whether the children's owner has been reconciled on its target.
@@ -63,7 +63,7 @@ class Placement:
         if text_at(obj, "spec", self.parent.reference, "kind") not in ("", self.parent.resource.kind):
             return {}
 
-        key = Key(obj["metadata"].get("namespace", ""), _referenced(obj, self.parent.reference))
+        key = Key(obj["metadata"].get("namespace", ""), text_at(obj, "spec", self.parent.reference, "name"))
         return caches.get(self.parent.resource, key) or {}
 
     def is_forced(self, obj: JsonObject) -> bool:
@@ -87,8 +87,3 @@ class Unavailable:
 def is_built_in(group: str) -> bool:
     """Whether an API group belongs to Kubernetes."""
     return "." not in group or group.endswith(".k8s.io")
-
-
-def _referenced(obj: JsonObject, field: str) -> str:
-    reference = (obj.get("spec") or {}).get(field)
-    return str(reference.get("name") or "") if isinstance(reference, dict) else ""

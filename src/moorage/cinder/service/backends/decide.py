@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from moorage.cinder.service.backends.attached import AttachedBackend
-from moorage.cinder.service.backends.migration import migration_secret
+from moorage.cinder.service.backends.storage_access import migration_secret
 from moorage.cinder.service.state import CinderState, Plan, RuleResult
 from moorage.cinder.workload.names import MIGRATION
 from moorage.core.listing import join_limited

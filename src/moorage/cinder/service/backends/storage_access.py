@@ -12,6 +12,10 @@ from typing import Final
 from moorage.cinder import ceph
 from moorage.cinder.service.backends.attached import AttachedBackend
 from moorage.cinder.types.backend import DEFAULT_MOUNT_OPTIONS
+from moorage.cinder.types.service import Cinder
+from moorage.cinder.workload.exports import LIST_KEY
+from moorage.cinder.workload.names import MIGRATION
+from moorage.core.meta import JsonObject
 from moorage.render.ini import read_ini
 
 MountedFiles = Mapping[str, Mapping[str, bytes]]
@@ -63,3 +67,15 @@ def storage_access(
             if access.keyrings.setdefault(named[1], files["keyring"]) != files["keyring"]:
                 access.conflicts[backend.name] = named[1]
     return access
+
+
+def migration_secret(cinder: Cinder, access: StorageAccess) -> JsonObject | None:
+    """Build the Secret through which the volume services reach each other's storage, unless migration is off.
+
+    All volume pods mount it, and the kubelet updates it in place. An edit of one backend so restarts no other.
+    """
+    destinations = cinder.spec.volume.migrate_to or ()
+    data = {**access.keyrings, **access.configs} if "RBD" in destinations else {}
+    if "NFS" in destinations:
+        data[LIST_KEY] = access.export_list
+    return cinder.instance.secret(MIGRATION, data) if destinations else None

@@ -122,15 +122,9 @@ def backup_deployment(
     nfs = target.nfs
     storage = Export(nfs.share, exports.mount_point(nfs.share)) if nfs else target.pool
     assert storage is not None
+    keys = [] if nfs else keyrings
     monitor = monitor_container(
-        instance,
-        baseline,
-        instance.name,
-        storage,
-        stale,
-        [] if nfs else keyrings,
-        binary="cinder-backup",
-        field=target.path,
+        instance, baseline, instance.name, storage, stale, keys, binary="cinder-backup", field=target.path
     )
     if (resources := cinder.spec.volume.sidecar_resources) is not None:
         monitor["resources"] = resources.to_wire()
@@ -153,7 +147,3 @@ def backup_secret(deployment: JsonObject | None) -> str:
     """The name of the Secret that the Deployment mounts, or ""."""
     volumes = deployment["spec"]["template"]["spec"].get("volumes") or () if deployment else ()
     return next((volume.get("secret", {}).get("secretName", "") for volume in volumes if volume["name"] == BACKUP), "")
-
-
-def mounts_files(deployment: JsonObject | None, files: BackupFiles) -> bool:
-    return backup_secret(deployment) == files.bundle.name

@@ -1,6 +1,6 @@
 """Judge the backup service, and decide whether a change of its target is held back."""
 
-from moorage.cinder.service.backup.render import BackupFiles, mounts_files
+from moorage.cinder.service.backup.render import BackupFiles
 from moorage.cinder.service.health.verdict import logs_command
 from moorage.cinder.service.render import SharedObjects
 from moorage.cinder.service.state import CinderState
@@ -30,7 +30,7 @@ def storage_hold(state: CinderState, files: BackupFiles) -> storage_check.Hold |
 
     change = state.backup_change
     cinder = state.cinder
-    if change is None or mounts_files(state.owned(DEPLOYMENT, BACKUP), files):
+    if change is None or state.runs_backup(files):
         return None
 
     name = storage_check.job_name(f"{state.name}-{BACKUP}")

@@ -89,10 +89,7 @@ def _check_option(cinder: Cinder, section: str, key: str, value: str, old: JsonO
 
 
 def _warnings(cinder: Cinder, path: str, section: str, key: str, value: str) -> Iterator[str]:
-    if (
-        (section.lower(), key) == ("oslo_messaging_rabbit", "ssl")
-        and cinder.spec.messaging.tls
-        and value.lower() in FALSE_WORDS
-    ):
+    is_ssl_option = (section.lower(), key) == ("oslo_messaging_rabbit", "ssl")
+    if is_ssl_option and cinder.spec.messaging.tls and value.lower() in FALSE_WORDS:
         yield f"{path}: turns off the TLS that spec.messaging.tls declares; remove one of the two"
     yield from config_map_warnings(path, section, key, value)

@@ -1,4 +1,7 @@
-"""Recognize a declared image that has not passed its trial. The db-sync Job records the last one that did."""
+"""Decide which releases a Cinder may be given, and recognize a declared image that has not passed its trial.
+
+The trial checks the schema and service versions. The db-sync Job records the last image that passed.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -11,7 +14,7 @@ from moorage.core.edits import is_forced
 from moorage.core.health import PROBE_AT
 from moorage.core.meta import JsonObject
 from moorage.openstack import jobs
-from moorage.openstack.releases import upgrade_fault
+from moorage.openstack.releases import DOWNGRADE, FORCE_TAG, upgrade_fault
 from moorage.openstack.trial.decide import trial_suffix
 from moorage.openstack.types import Image
 from moorage.schema.status import stored_rejection
@@ -35,6 +38,25 @@ class Candidate:
     revision: str
     rejection: str
     fallback: Cinder | None
+
+
+def path_fault(cinder: Cinder, installed: str | None, target: str | None, phase: str | None) -> tuple[str, str] | None:
+    """Return the reason and message if the declared release is refused. The other arguments are from the status."""
+    declared = cinder.spec.open_stack_release
+    reached = target if phase == "Migrating" else installed
+    if not reached or declared == target:
+        return None
+
+    fault = upgrade_fault(reached, declared)
+    if fault is None or fault[0] != DOWNGRADE:
+        return fault
+
+    version = cinder.spec.image.tag or cinder.spec.image.digest
+    if cinder.metadata.annotations.get(FORCE_TAG) == version:
+        return None
+
+    advice = f"To go back if the schema and service versions allow it, add the annotation {FORCE_TAG}={version}"
+    return DOWNGRADE, f"{fault[1]}. {advice}"
 
 
 def candidate_of(
