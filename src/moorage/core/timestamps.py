@@ -10,3 +10,8 @@ def format_timestamp(moment: datetime) -> str:
 
 def utc_now() -> datetime:
     return datetime.now(UTC)
+
+
+def age(text: str, at: datetime) -> float:
+    """Return the seconds from a timestamp to `at`, or 0 if it is empty."""
+    return (at - datetime.fromisoformat(text)).total_seconds() if text else 0.0

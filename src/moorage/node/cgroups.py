@@ -48,11 +48,11 @@ class Cgroups:
         folder.mkdir(exist_ok=True)
         memory = int(parse_quantity(limits["memory"])) if "memory" in limits else None
         cpu = int(parse_quantity(limits["cpu"]) * _PERIOD) if "cpu" in limits else None
-        _write(folder / "memory.max", str(memory) if memory else "max")
-        _write(folder / "memory.oom.group", "1")
+        (folder / "memory.max").write_text(str(memory) if memory else "max")
+        (folder / "memory.oom.group").write_text("1")
         if (folder / "pids.max").exists():
-            _write(folder / "pids.max", str(_PROCESSES))
-        _write(folder / "cpu.max", f"{max(cpu, 1000) if cpu else 'max'} {_PERIOD}")
+            (folder / "pids.max").write_text(str(_PROCESSES))
+        (folder / "cpu.max").write_text(f"{max(cpu, 1000) if cpu else 'max'} {_PERIOD}")
         return folder
 
     def remove(self, pod_uid: str) -> None:
@@ -69,7 +69,3 @@ def _enable(folder: Path) -> None:
     have = set((folder / "cgroup.controllers").read_text().split())
     desired = " ".join(f"+{name}" for name in _CONTROLLERS if name in have)
     (folder / "cgroup.subtree_control").write_text(desired)
-
-
-def _write(path: Path, text: str) -> None:
-    path.write_text(text)

@@ -15,10 +15,6 @@ HOST_IMAGE = Recipe(("moorage/host",), Path(__file__).parent / "images" / "host"
 _RESTART_BACKOFF = Backoff(base=10.0, cap=300.0, jitter=0.0)
 
 
-def _silent(_: str) -> None:
-    """Discard progress messages."""
-
-
 @dataclass(frozen=True, slots=True)
 class NodeOptions:
     """Node configuration.
@@ -39,7 +35,7 @@ class NodeOptions:
     recipes: Sequence[Recipe] = ()
     cache: Path = field(default_factory=default_cache)
     name: str = "local"
-    say: Callable[[str], None] = _silent
+    say: Callable[[str], None] = lambda _message: None
     restart_backoff: Backoff = _RESTART_BACKOFF
     job_backoff: float = 10.0
     steady_after: float = 600.0

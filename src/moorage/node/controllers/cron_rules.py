@@ -8,7 +8,6 @@ from moorage.core import cron as schedules
 from moorage.core.meta import JsonObject, ref_of
 from moorage.core.timestamps import format_timestamp
 from moorage.node.controllers.job_rules import finished
-from moorage.node.times import parse
 from moorage.runtime.spec import Event
 
 _TOO_MANY = 100
@@ -53,13 +52,13 @@ def _schedule(cron: JsonObject) -> schedules.Schedule:
 
 
 def _created_at(cron: JsonObject) -> datetime:
-    return parse(str(cron["metadata"]["creationTimestamp"]))
+    return datetime.fromisoformat(str(cron["metadata"]["creationTimestamp"]))
 
 
 def _due(cron: JsonObject, at: datetime) -> tuple[datetime | None, tuple[Event, ...]]:
     """Return the latest missed time that is still within the starting deadline."""
     last = (cron.get("status") or {}).get("lastScheduleTime")
-    since = parse(str(last)) if last else _created_at(cron)
+    since = datetime.fromisoformat(str(last)) if last else _created_at(cron)
     limit = cron["spec"].get("startingDeadlineSeconds")
     if limit is not None:
         since = max(since, at - timedelta(seconds=int(limit)))

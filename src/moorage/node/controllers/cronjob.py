@@ -5,13 +5,12 @@ from datetime import datetime
 from moorage.core.errors import InputError
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject, is_terminating, owner_reference, ref_of
-from moorage.core.timestamps import format_timestamp
+from moorage.core.timestamps import format_timestamp, utc_now
 from moorage.kube.errors import AlreadyExists
 from moorage.kube.resources import CRON_JOBS, JOBS
 from moorage.node.api import Api
 from moorage.node.controllers.cron_rules import Decision, decide, job_name, scheduled
 from moorage.node.controllers.loop import Controller
-from moorage.node.times import now
 from moorage.runtime.spec import Event
 
 
@@ -23,7 +22,7 @@ async def _reconcile(api: Api, cron: JsonObject) -> float | None:
     if is_terminating(cron):
         return None
     try:
-        decision = decide(cron, api.owned(JOBS, cron), now())
+        decision = decide(cron, api.owned(JOBS, cron), utc_now())
     except InputError as error:
         api.record_event(cron, Event("Warning", "UnparseableSchedule", str(error)))
         return None

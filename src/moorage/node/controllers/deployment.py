@@ -1,12 +1,12 @@
 """The Deployment controller. Its decisions are in `rollout.py`, `scaling.py` and `progress.py`."""
 
 from moorage.core.meta import JsonObject, is_terminating
+from moorage.core.timestamps import utc_now
 from moorage.kube.errors import AlreadyExists
 from moorage.kube.resources import DEPLOYMENTS, PODS, REPLICA_SETS
 from moorage.node.api import Api
 from moorage.node.controllers import progress, rollout, scaling
 from moorage.node.controllers.loop import Controller
-from moorage.node.times import now
 from moorage.runtime.spec import Event
 
 
@@ -32,14 +32,14 @@ async def _reconcile(api: Api, deployment: JsonObject) -> float | None:
     sets = rollout.classify(deployment, api.owned(REPLICA_SETS, deployment))
     for surplus in rollout.superfluous(deployment, sets):
         await api.delete(REPLICA_SETS, surplus)
-    await api.set_status(DEPLOYMENTS, deployment, progress.status_of(deployment, sets, now()))
-    delays = (progress.time_left(deployment, now()), _poll(deployment, api, sets))
+    await api.set_status(DEPLOYMENTS, deployment, progress.status_of(deployment, sets, utc_now()))
+    delays = (progress.time_left(deployment, utc_now()), _poll(deployment, api, sets))
     return min((after for after in delays if after), default=None)
 
 
 def _poll(deployment: JsonObject, api: Api, sets: rollout.Sets) -> float | None:
     """Poll during a Recreate rollout, because no ReplicaSet event reports that the old pods are gone."""
-    waits = (deployment["spec"].get("strategy") or {}).get("type") == "Recreate" and _old_pods(api, sets)
+    waits = rollout.recreates(deployment) and _old_pods(api, sets)
     return 1.0 if waits else None
 
 
@@ -49,7 +49,7 @@ def _old_pods(api: Api, sets: rollout.Sets) -> list[JsonObject]:
 
 async def _create(api: Api, deployment: JsonObject, sets: rollout.Sets) -> None:
     desired = rollout.new_replica_set(deployment, sets)
-    if _recreates(deployment) and _old_pods(api, sets):
+    if rollout.recreates(deployment) and _old_pods(api, sets):
         desired["spec"]["replicas"] = 0
     try:
         created = await api.create(REPLICA_SETS, desired)
@@ -58,10 +58,6 @@ async def _create(api: Api, deployment: JsonObject, sets: rollout.Sets) -> None:
         await api.patch(DEPLOYMENTS, deployment, {"status": {"collisionCount": count}}, "status")
         raise
     _record_scaling(api, deployment, created, 0, rollout.size(created))
-
-
-def _recreates(deployment: JsonObject) -> bool:
-    return (deployment["spec"].get("strategy") or {}).get("type") == "Recreate"
 
 
 async def _annotate(api: Api, deployment: JsonObject, sets: rollout.Sets) -> None:

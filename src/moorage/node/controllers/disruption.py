@@ -5,13 +5,13 @@ from collections.abc import Sequence
 
 from moorage.core.meta import JsonObject, key_of
 from moorage.core.selectors import from_wire
-from moorage.core.timestamps import format_timestamp
+from moorage.core.timestamps import format_timestamp, utc_now
 from moorage.kube.resources import PDBS, PODS
 from moorage.node.api import Api
 from moorage.node.controllers.loop import Controller
+from moorage.node.controllers.rollout import share
 from moorage.node.controllers.templates import is_active
 from moorage.node.network.services import is_ready
-from moorage.node.times import now
 
 
 def controller() -> Controller:
@@ -31,7 +31,7 @@ async def _reconcile(api: Api, budget: JsonObject) -> float | None:
         for pod in api.list(PODS, budget["metadata"]["namespace"])
         if is_active(pod) and selector.matches(pod["metadata"].get("labels"))
     ]
-    await api.set_status(PDBS, budget, status_of(budget, pods, format_timestamp(now())))
+    await api.set_status(PDBS, budget, status_of(budget, pods, format_timestamp(utc_now())))
     return None
 
 
@@ -39,9 +39,9 @@ def status_of(budget: JsonObject, pods: Sequence[JsonObject], at: str) -> JsonOb
     total, healthy = len(pods), sum(map(is_ready, pods))
     spec = budget["spec"]
     if "maxUnavailable" in spec:
-        needed = total - _share(spec["maxUnavailable"], total)
+        needed = total - share(spec["maxUnavailable"], total, math.ceil)
     else:
-        needed = _share(spec.get("minAvailable", 1), total)
+        needed = share(spec.get("minAvailable", 1), total, math.ceil)
     allowed = max(healthy - max(needed, 0), 0)
     state = "True" if allowed else "False"
     reason = "SufficientPods" if allowed else "InsufficientPods"
@@ -63,7 +63,3 @@ def status_of(budget: JsonObject, pods: Sequence[JsonObject], at: str) -> JsonOb
         "observedGeneration": generation,
         "conditions": [{**condition, "observedGeneration": generation}],
     }
-
-
-def _share(value: int | str, total: int) -> int:
-    return value if isinstance(value, int) else math.ceil(int(value.rstrip("%")) * total / 100)

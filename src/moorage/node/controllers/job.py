@@ -1,12 +1,12 @@
 """The Job controller. Its decisions are in `job_rules.py`."""
 
 from moorage.core.meta import JsonObject, is_terminating
+from moorage.core.timestamps import utc_now
 from moorage.kube.resources import JOBS, PODS
 from moorage.node.api import Api
 from moorage.node.controllers.job_rules import Decision, decide, free_indexes
 from moorage.node.controllers.loop import Controller
 from moorage.node.controllers.templates import pod_from
-from moorage.node.times import now
 from moorage.runtime.spec import Event
 
 _INDEX = "batch.kubernetes.io/job-completion-index"
@@ -18,7 +18,7 @@ def controller(node: str, first_backoff: float = 10.0) -> Controller:
     async def reconcile(api: Api, job: JsonObject) -> float | None:
         if is_terminating(job):
             return None
-        decision = decide(job, api.owned(PODS, job), now(), first_backoff)
+        decision = decide(job, api.owned(PODS, job), utc_now(), first_backoff)
         return await _perform(api, job, decision, node)
 
     return Controller(JOBS, reconcile, (PODS,))

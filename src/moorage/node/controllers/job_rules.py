@@ -6,10 +6,9 @@ from datetime import datetime
 from typing import Any
 
 from moorage.core.meta import JsonObject, is_terminating
-from moorage.core.timestamps import format_timestamp
+from moorage.core.timestamps import age, format_timestamp
 from moorage.node.controllers.templates import is_active
 from moorage.node.network.services import is_ready
-from moorage.node.times import age, parse
 from moorage.runtime.spec import Event
 
 _FIRST_BACKOFF, _LONGEST_BACKOFF = 10.0, 600.0
@@ -233,4 +232,4 @@ def _ttl_left(job: JsonObject, ended: JsonObject, at: datetime) -> float | None:
     ttl, condition = job["spec"].get("ttlSecondsAfterFinished"), finished(ended)
     if ttl is None or condition is None:
         return None
-    return float(ttl) - (at - parse(str(condition["lastTransitionTime"]))).total_seconds()
+    return float(ttl) - (at - datetime.fromisoformat(str(condition["lastTransitionTime"]))).total_seconds()

@@ -3,9 +3,8 @@
 from datetime import datetime
 
 from moorage.core.meta import JsonObject
-from moorage.core.timestamps import format_timestamp
+from moorage.core.timestamps import age, format_timestamp
 from moorage.node.controllers.rollout import Sets, bounds, desired, observed
-from moorage.node.times import age
 
 _DONE = "NewReplicaSetAvailable"
 _LATE = "ProgressDeadlineExceeded"

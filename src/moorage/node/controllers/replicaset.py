@@ -4,14 +4,13 @@ from collections.abc import Sequence
 from datetime import datetime
 
 from moorage.core.meta import JsonObject, is_terminating
-from moorage.core.timestamps import format_timestamp
+from moorage.core.timestamps import age, format_timestamp, utc_now
 from moorage.kube.errors import ApiError
 from moorage.kube.resources import PODS, REPLICA_SETS
 from moorage.node.api import Api
 from moorage.node.controllers.loop import Controller
 from moorage.node.controllers.templates import is_active, pod_from
 from moorage.node.network.services import is_ready
-from moorage.node.times import age, now
 from moorage.runtime.spec import Event
 
 _BURST = 500
@@ -40,11 +39,11 @@ async def _reconcile(api: Api, replica_set: JsonObject, node: str) -> float | No
         except ApiError as error:
             failure = error
     pods = [pod for pod in api.owned(PODS, replica_set) if is_active(pod)]
-    desired = status_of(replica_set, pods, now(), str(failure) if failure else "")
+    desired = status_of(replica_set, pods, utc_now(), str(failure) if failure else "")
     await api.set_status(REPLICA_SETS, replica_set, desired)
     if failure is not None:
         raise failure
-    return next_availability(replica_set, pods, now())
+    return next_availability(replica_set, pods, utc_now())
 
 
 async def _create_pods(

@@ -1,7 +1,7 @@
 """Pure Deployment rollout decisions: RollingUpdate, Recreate and revision history."""
 
 import math
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from moorage.core.jsoncopy import copied
@@ -70,22 +70,23 @@ def next_revision(sets: Sets) -> int:
     return mine if mine > highest else highest + 1
 
 
+def recreates(deployment: JsonObject) -> bool:
+    return (deployment["spec"].get("strategy") or {}).get("type") == "Recreate"
+
+
 def bounds(deployment: JsonObject) -> tuple[int, int]:
     """(maxSurge, maxUnavailable) as numbers of pods; never both 0."""
-    strategy = deployment["spec"].get("strategy") or {}
-    if strategy.get("type") == "Recreate":
+    if recreates(deployment):
         return 0, desired(deployment)
-    rolling = strategy.get("rollingUpdate") or {}
-    surge = _share(rolling.get("maxSurge", "25%"), desired(deployment), math.ceil)
-    unavailable = _share(rolling.get("maxUnavailable", "25%"), desired(deployment), math.floor)
+    rolling = (deployment["spec"].get("strategy") or {}).get("rollingUpdate") or {}
+    surge = share(rolling.get("maxSurge", "25%"), desired(deployment), math.ceil)
+    unavailable = share(rolling.get("maxUnavailable", "25%"), desired(deployment), math.floor)
     return surge, (1 if surge == unavailable == 0 else min(unavailable, desired(deployment)))
 
 
-def _share(value: int | str, total: int, rounded: object) -> int:
-    if isinstance(value, int):
-        return value
-    exact = int(value.rstrip("%")) * total / 100
-    return math.ceil(exact) if rounded is math.ceil else math.floor(exact)
+def share(value: int | str, total: int, rounded: Callable[[float], int]) -> int:
+    """Resolve a number of pods or a percentage."""
+    return value if isinstance(value, int) else rounded(int(value.rstrip("%")) * total / 100)
 
 
 def new_replica_set(deployment: JsonObject, sets: Sets) -> JsonObject:
@@ -134,7 +135,7 @@ def new_size(deployment: JsonObject, sets: Sets, old_pods: Sequence[JsonObject])
     requested, have = desired(deployment), size(sets.new)
     if have >= requested:
         return requested
-    if (deployment["spec"].get("strategy") or {}).get("type") == "Recreate":
+    if recreates(deployment):
         busy = any(size(item) for item in sets.old) or any(_occupies(pod) for pod in old_pods)
         return have if busy else requested
     surge, _ = bounds(deployment)
@@ -154,7 +155,7 @@ def old_sizes(deployment: JsonObject, sets: Sets) -> list[tuple[JsonObject, int]
     sizes = {item["metadata"]["name"]: size(item) for item in sets.old}
     if not any(sizes.values()):
         return []
-    if (deployment["spec"].get("strategy") or {}).get("type") == "Recreate":
+    if recreates(deployment):
         return [(item, 0) for item in sets.old if size(item)]
     if sets.new is None:
         return []

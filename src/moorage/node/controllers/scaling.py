@@ -1,7 +1,7 @@
 """Proportional scaling: distribute a change of `replicas` over a Deployment's ReplicaSets."""
 
 from moorage.core.meta import JsonObject
-from moorage.node.controllers.rollout import DESIRED, MAXIMUM, Sets, bounds, desired, observed, size
+from moorage.node.controllers.rollout import DESIRED, MAXIMUM, Sets, bounds, desired, observed, recreates, size
 
 
 def was_scaled(deployment: JsonObject, sets: Sets) -> bool:
@@ -19,7 +19,7 @@ def sizes(deployment: JsonObject, sets: Sets) -> list[tuple[JsonObject, int]]:
         return [(active[0], desired(deployment))]
     if _saturated(deployment, sets.new):
         return [(item, 0) for item in active if item is not sets.new]
-    if (deployment["spec"].get("strategy") or {}).get("type") == "Recreate":
+    if recreates(deployment):
         return []
     return _shared(deployment, active)
 

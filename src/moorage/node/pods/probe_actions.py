@@ -15,6 +15,7 @@ import aiohttp
 
 from moorage.core.errors import MoorageError
 from moorage.core.meta import JsonObject
+from moorage.core.urls import host_port
 from moorage.http.endpoint import Endpoint
 from moorage.http.errors import ConnectError, HttpError
 from moorage.node.pods.container import Run
@@ -75,7 +76,7 @@ class HandlerRunner:
     async def _http(self, part: JsonObject) -> ProbeResult:
         host, port = part.get("host") or self.pod_ip, self._port(part["port"])
         tls = _any_certificate() if part.get("scheme", "HTTP").upper() == "HTTPS" else None
-        authority = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+        authority = host_port(host, port)
         target = "/" + quote((part.get("path") or "").removeprefix("/"), safe=string.punctuation)
         headers = {"User-Agent": "kube-probe/moorage", "Accept": "*/*", "Connection": "close"}
         headers |= {header["name"].title(): header["value"] for header in part.get("httpHeaders") or ()}

@@ -47,7 +47,7 @@ class ContainerRecord:
         record.attempt = attempts[-1]
         if len(attempts) > 1:
             record.last = _terminated(folder / str(attempts[-2]), container)
-        if _has_spec(record.run_folder) or is_supervised(record.run_folder):
+        if (record.run_folder / "spec.json").exists() or is_supervised(record.run_folder):
             record.run = await adopt(record.run_folder)
         else:
             record.attempt -= 1  # the node died before anything was started
@@ -126,10 +126,6 @@ class ContainerRecord:
 
 def _attempts(folder: Path) -> list[int]:
     return sorted(int(entry.name) for entry in folder.glob("[0-9]*")) if folder.is_dir() else []
-
-
-def _has_spec(folder: Path) -> bool:
-    return (folder / "spec.json").exists()
 
 
 def _seconds_of(stamp: str) -> str:

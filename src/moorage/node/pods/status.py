@@ -1,6 +1,6 @@
 """Compute a pod's phase, conditions and container statuses."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
@@ -63,14 +63,12 @@ def restarts(pod: JsonObject, container: JsonObject, code: int) -> bool:
     return policy == "Always" or (policy == "OnFailure" and code != 0)
 
 
-def initialized(pod: JsonObject, containers: Mapping[str, ContainerStatus]) -> bool:
-    """Whether every init container has succeeded and every sidecar has started."""
+def _incomplete_init(pod: JsonObject, containers: Mapping[str, ContainerStatus]) -> Iterator[str]:
+    """Name the init containers that have not succeeded, and the sidecars that have not started."""
     for container in pod["spec"].get("initContainers") or ():
         observed = containers.get(container["name"])
-        done = observed is not None and (observed.started if is_sidecar(container) else observed.exit_code == 0)
-        if not done:
-            return False
-    return True
+        if observed is None or not (observed.started if is_sidecar(container) else observed.exit_code == 0):
+            yield container["name"]
 
 
 def phase_of(pod: JsonObject, view: View) -> Phase:
@@ -83,7 +81,7 @@ def phase_of(pod: JsonObject, view: View) -> Phase:
     codes = [_final_code(pod, container, view) for container in pod["spec"]["containers"]]
     if all(code is not None for code in codes):
         return "Failed" if any(codes) else "Succeeded"
-    if not initialized(pod, view.containers):
+    if any(_incomplete_init(pod, view.containers)):
         return "Pending"
     unborn = [_never_ran(view.containers.get(container["name"])) for container in pod["spec"]["containers"]]
     return "Pending" if any(unborn) else "Running"
@@ -143,11 +141,9 @@ def _status(container: JsonObject, observed: ContainerStatus) -> JsonObject:
 
 
 def _conditions(pod: JsonObject, view: View, phase: Phase, before: Sequence[JsonObject]) -> list[JsonObject]:
-    spec = pod["spec"]
-    ready_init = phase == "Succeeded" or initialized(pod, view.containers)
     desired: list[dict[str, Any]] = [
         {"type": "PodReadyToStartContainers", "status": "True" if view.pod_ip else "False"},
-        _initialized_condition(spec, view, ready_init),
+        _initialized_condition(pod, view, phase),
         _ready_condition("Ready", pod, view, phase),
         _ready_condition("ContainersReady", pod, view, phase),
         {"type": "PodScheduled", "status": "True"},
@@ -157,15 +153,10 @@ def _conditions(pod: JsonObject, view: View, phase: Phase, before: Sequence[Json
     return [_dated(item, old.get(item["type"]), view.now) for item in desired]
 
 
-def _initialized_condition(spec: JsonObject, view: View, ready: bool) -> JsonObject:
-    if ready:
+def _initialized_condition(pod: JsonObject, view: View, phase: Phase) -> JsonObject:
+    waiting = list(_incomplete_init(pod, view.containers))
+    if phase == "Succeeded" or not waiting:
         return {"type": "Initialized", "status": "True"}
-    waiting = [
-        item["name"]
-        for item in spec.get("initContainers") or ()
-        if (observed := view.containers.get(item["name"])) is None
-        or not (observed.started if is_sidecar(item) else observed.exit_code == 0)
-    ]
     message = f"containers with incomplete status: [{' '.join(waiting)}]"
     return {"type": "Initialized", "status": "False", "reason": "ContainersNotInitialized", "message": message}
 

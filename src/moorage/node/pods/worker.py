@@ -13,11 +13,10 @@ import structlog
 from moorage.core.errors import InputError, MoorageError
 from moorage.core.exclusive_pods import exclusions
 from moorage.core.meta import JsonObject, controller_of, is_terminating
-from moorage.core.timestamps import format_timestamp
+from moorage.core.timestamps import age, format_timestamp, utc_now
 from moorage.files import create_directory, write_if_changed
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import JOBS, PODS
-from moorage.node import times
 from moorage.node.controllers import job_rules
 from moorage.node.network.names import hosts_text, write_hosts
 from moorage.node.pods import container as containers
@@ -346,7 +345,7 @@ class Worker:
             return True
         if limit is None or began is None:
             return False
-        left = limit - times.age(began, times.now())
+        left = limit - age(began, utc_now())
         if left <= 0:
             self.failed = ("DeadlineExceeded", "Pod was active on the node longer than the specified deadline")
             return True
@@ -408,7 +407,7 @@ class Worker:
     def _view(self) -> status.View:
         observed = {name: self._container_status(record) for name, record in self.records.items()}
         return status.View(
-            observed, self.pod_ip, "127.0.0.1", format_timestamp(times.now()), self.failed, self._extra_conditions()
+            observed, self.pod_ip, "127.0.0.1", format_timestamp(utc_now()), self.failed, self._extra_conditions()
         )
 
     def _container_status(self, record: ContainerRecord) -> status.ContainerStatus:
