@@ -171,11 +171,6 @@ def test_recursive_type_validates() -> None:
     assert not structural.has_rules
 
 
-def test_path_prefix_is_applied() -> None:
-    structural = Structural.compile({"type": "object", "properties": {"a": {"type": "string"}}})
-    assert [error.path for error in structural.validate({"a": 1}, path="spec.template").errors] == ["spec.template.a"]
-
-
 def test_rules_are_skipped_after_a_structural_error() -> None:
     schema = {
         "type": "object",

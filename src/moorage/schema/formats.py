@@ -8,6 +8,7 @@ from datetime import date, datetime
 from typing import Final
 from urllib.parse import urlsplit
 
+from moorage.core.names import dns1123_label, dns1123_subdomain
 from moorage.core.quantity import parse_quantity
 
 _MICRO_TIME: Final = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}(?:Z|[+-]\d\d:\d\d)"
@@ -39,8 +40,6 @@ _MAC: Final = re.compile(
 _SSN: Final = re.compile(r"\d{3}[- ]?\d{2}[- ]?\d{4}", re.ASCII)
 _ISBN: Final = re.compile(r"[\d -]{9,}[\dXx]", re.ASCII)
 _CARD: Final = re.compile(r"[\d -]{13,23}", re.ASCII)
-_LABEL: Final = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")
-_LONG_NAME: Final = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*")
 
 
 def is_date_time(text: str) -> bool:
@@ -134,14 +133,6 @@ def _is_rgb(text: str) -> bool:
     return _RGB_COLOR.fullmatch(text) is not None and all(int(part) <= 255 for part in re.findall(r"\d+", text))
 
 
-def _short_name(text: str) -> bool:
-    return len(text) <= 63 and _LABEL.fullmatch(text) is not None
-
-
-def _long_name(text: str) -> bool:
-    return len(text) <= 253 and _LONG_NAME.fullmatch(text) is not None
-
-
 QUANTITY: Final = "io.k8s.Quantity"
 MICRO_TIME: Final = "io.k8s.MicroTime"
 """Formats of built-in types, named so that a user's schema cannot match them by accident."""
@@ -164,7 +155,7 @@ FORMATS: Final[Mapping[str, Callable[[str], bool]]] = {
     "hexcolor": _matches(_HEX_COLOR), "rgbcolor": _is_rgb, "ssn": _matches(_SSN),
     "isbn": _matches(_ISBN), "isbn10": _matches(_ISBN), "isbn13": _matches(_ISBN), "creditcard": _matches(_CARD),
     "bsonobjectid": _matches(_OBJECT_ID),
-    "k8s-short-name": _short_name, "k8s-long-name": _long_name,
+    "k8s-short-name": lambda text: not dns1123_label(text), "k8s-long-name": lambda text: not dns1123_subdomain(text),
     QUANTITY: is_quantity, MICRO_TIME: _matches(_MICRO_TIME),
 }  # fmt: skip
 

@@ -3,7 +3,7 @@
 Models check types only. Bounds and CEL rules go into the CRD, where the API server enforces them.
 """
 
-from typing import Any, ClassVar, Final, Literal, NamedTuple
+from typing import Any, ClassVar, Literal, NamedTuple
 
 from pydantic import BaseModel, ConfigDict, Field
 from pydantic.fields import FieldInfo
@@ -23,15 +23,6 @@ class Marks(NamedTuple):
     default_in_schema: bool = True
     example: Any = None
     required_in_schema: bool = True
-
-
-_BOUND_NAMES: Final = {
-    "minimum": "minimum", "maximum": "maximum", "min_length": "minLength", "max_length": "maxLength",
-    "pattern": "pattern", "min_items": "minItems", "max_items": "maxItems",
-    "min_properties": "minProperties", "max_properties": "maxProperties", "format": "format",
-    "list_type": "x-kubernetes-list-type", "list_map_keys": "x-kubernetes-list-map-keys",
-    "map_type": "x-kubernetes-map-type",
-}  # fmt: skip
 
 
 def field(
@@ -76,19 +67,19 @@ def field(
     given = {
         "minimum": minimum,
         "maximum": maximum,
-        "min_length": min_length,
-        "max_length": max_length,
+        "minLength": min_length,
+        "maxLength": max_length,
         "pattern": pattern,
-        "min_items": min_items,
-        "max_items": max_items,
-        "min_properties": min_properties,
-        "max_properties": max_properties,
+        "minItems": min_items,
+        "maxItems": max_items,
+        "minProperties": min_properties,
+        "maxProperties": max_properties,
         "format": format,
-        "list_type": list_type,
-        "list_map_keys": list(list_map_keys) or None,
-        "map_type": map_type,
+        "x-kubernetes-list-type": list_type,
+        "x-kubernetes-list-map-keys": list(list_map_keys) or None,
+        "x-kubernetes-map-type": map_type,
     }
-    bounds = tuple((_BOUND_NAMES[name], value) for name, value in given.items() if value is not None)
+    bounds = tuple((name, value) for name, value in given.items() if value is not None)
     marks = Marks(bounds, tuple(rules), default_in_schema, example, required_in_schema)
     info: FieldInfo = Field(default, alias=alias, description=doc) if alias else Field(default, description=doc)
     info.metadata.append(marks)

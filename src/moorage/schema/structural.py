@@ -1,7 +1,7 @@
 """Prune, default and validate objects with a compiled structural schema. CEL is loaded only when a rule runs."""
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Final
 
 from moorage.core.meta import JsonObject
 
@@ -45,34 +45,32 @@ class Structural:
         """Fill in defaults and drop nulls of fields that are not nullable, in place."""
         apply_defaults(self.root, obj, resource=True)
 
-    def validate(self, obj: JsonObject, old: JsonObject | None = None, *, path: str = "") -> Verdict:
+    def validate(self, obj: JsonObject, old: JsonObject | None = None) -> Verdict:
         """Check types, bounds, formats, enums and list types. Unchanged values are allowed (ratcheting).
 
         Args:
             obj: the new object, pruned and defaulted.
             old: the stored object on an update.
-            path: a prefix for error paths, if `obj` is part of a larger object.
         """
         found = Findings()
-        start = (None, path) if path else None
-        validate(self.root, obj, MISSING if old is None else old, start, found)
+        validate(self.root, obj, MISSING if old is None else old, None, found)
         if has_embedded(self.root):
-            check_embedded(self.root, obj, start, found.errors)
-        found.errors += self._list_errors(obj, old, start)
+            check_embedded(self.root, obj, None, found.errors)
+        found.errors += self._list_errors(obj, old)
         return Verdict(tuple(found.errors), kept=tuple(found.ratcheted))
 
     def duplicates(self, obj: JsonObject) -> list[FieldError]:
         """Report the repeated items of sets and keyed lists. `validate` includes this check."""
-        return self._list_errors(obj, None, None)
+        return self._list_errors(obj, None)
 
-    def _list_errors(self, obj: JsonObject, old: JsonObject | None, start: Any) -> list[FieldError]:
+    def _list_errors(self, obj: JsonObject, old: JsonObject | None) -> list[FieldError]:
         if not has_lists(self.root):
             return []
         out: list[FieldError] = []
-        check_lists(self.root, obj, start, out)
+        check_lists(self.root, obj, None, out)
         if out and old is not None:
             stored: list[FieldError] = []
-            check_lists(self.root, old, start, stored)
+            check_lists(self.root, old, None, stored)
             return [] if stored else out
         return out
 

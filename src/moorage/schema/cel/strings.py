@@ -32,10 +32,6 @@ def _last_index_of(text: str, part: str, last: int | None = None) -> int:
     return text.rfind(part, 0, last + len(part))
 
 
-def _replace(text: str, old: str, new: str, times: int = -1) -> str:
-    return text.replace(old, new, times)
-
-
 def _split(text: str, separator: str, times: int = -1) -> list[str]:
     if times == 0:
         return []
@@ -119,12 +115,8 @@ def text_of(value: Any) -> str:
     return str(value)
 
 
-def _decoded(text: str) -> bytes:
-    return base64.b64decode(text)
-
-
 ROWS: Final = (
-    ("decoded_bytes", "__bytes", False, ("string",), "bytes", _decoded),
+    ("decoded_bytes", "__bytes", False, ("string",), "bytes", base64.b64decode),
     ("string_char_at", "charAt", True, ("string", "int"), "string", _char_at),
     ("string_index_of", "indexOf", True, ("string", "string"), "int", _index_of),
     ("string_index_of_from", "indexOf", True, ("string", "string", "int"), "int", _index_of),
@@ -132,8 +124,8 @@ ROWS: Final = (
     ("string_last_index_of_from", "lastIndexOf", True, ("string", "string", "int"), "int", _last_index_of),
     ("string_lower_ascii", "lowerAscii", True, ("string",), "string", lambda text: text.translate(_LOWER)),
     ("string_upper_ascii", "upperAscii", True, ("string",), "string", lambda text: text.translate(_UPPER)),
-    ("string_replace", "replace", True, ("string", "string", "string"), "string", _replace),
-    ("string_replace_times", "replace", True, ("string", "string", "string", "int"), "string", _replace),
+    ("string_replace", "replace", True, ("string", "string", "string"), "string", str.replace),
+    ("string_replace_times", "replace", True, ("string", "string", "string", "int"), "string", str.replace),
     ("string_split", "split", True, ("string", "string"), "strings", _split),
     ("string_split_times", "split", True, ("string", "string", "int"), "strings", _split),
     ("string_substring", "substring", True, ("string", "int"), "string", _substring),

@@ -18,7 +18,6 @@ from .formats import with_formats
 from .syntax import Call, Expr, Ident, Loop, Other, Select, read_tree
 from .values import RUNTIME, spellings
 
-_CHECKING: Final = {"string": "string", "boolean": "bool", "integer": "int", "number": "double"}
 _TEXT: Final = Node(type="string")
 _META: Final = Node(type="object", properties={"name": _TEXT, "generateName": _TEXT})
 _WORD: Final = re.compile(r"\s*\.\s*\??\s*(?:`[^`]*`|[A-Za-z_][A-Za-z0-9_]*)")
@@ -229,9 +228,9 @@ def _checking_call(node: Node) -> str:
     inner, kind = (node.items, "list") if node.type == "array" else (node.additional, "map")
     if node.type in ("array", "object"):
         plain = inner is not None and not inner.nullable and inner.format not in RUNTIME
-        name = _CHECKING.get(inner.type, "") if inner is not None and plain else ""
+        name = _SCALARS.get(inner.type, "") if inner is not None and plain else ""
         return f"__{kind}_{name}" if name and not node.properties else ""
-    return _CHECKING.get(node.type, "")
+    return _SCALARS.get(node.type, "")
 
 
 def _span(expr: Expr, source: str) -> tuple[int, int] | None:

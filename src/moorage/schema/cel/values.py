@@ -1,11 +1,11 @@
 """Convert objects for CEL: escape property names, coerce numbers and hide metadata that rules may not read."""
 
 import re
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any, Final
 
 from moorage.schema.listtypes import has_lists, key_of
-from moorage.schema.node import Node
+from moorage.schema.node import Node, anywhere
 
 _RESERVED: Final = frozenset([
     "true", "false", "null", "in", "as", "break", "const", "continue", "else", "for", "function",
@@ -39,31 +39,18 @@ def spellings(name: str) -> tuple[str, ...]:
     return (escaped, name) if name in _RESERVED else (escaped,)
 
 
-def is_plain(node: Node, seen: frozenset[int] = frozenset()) -> bool:
-    """Whether the node's values need no conversion. Cached on the node."""
-    if id(node) in seen:
-        return True
-    if "raw" not in node.cache:
-        inner = seen | {id(node)}
-        changed = node.type in ("number", "integer") or node.embedded or node.format == "date"
-        changed = changed or any(escape(name) != name for name in node.properties)
-        node.cache["raw"] = not changed and all(is_plain(child, inner) for child in node.children())
-    return bool(node.cache["raw"])
+def _is_changed(node: Node) -> bool:
+    has_escaped_name = any(escape(name) != name for name in node.properties)
+    return node.type in ("number", "integer") or node.embedded or node.format == "date" or has_escaped_name
 
 
-def has_converted(node: Node, seen: frozenset[int] = frozenset()) -> bool:
-    """Whether the node contains a timestamp, duration or bytes field. Cached on the node."""
-    if id(node) in seen:
-        return False
-    if "converted" not in node.cache:
-        inner = seen | {id(node)}
-        is_runtime_format = node.type == "string" and node.format in RUNTIME
-        node.cache["converted"] = is_runtime_format or any(has_converted(child, inner) for child in node.children())
-    return bool(node.cache["converted"])
+_needs_view: Final = partial(anywhere, "view", _is_changed)
+has_converted: Final = partial(anywhere, "converted", lambda node: node.type == "string" and node.format in RUNTIME)
+"""Whether a node contains a timestamp, duration or bytes field."""
 
 
 def view(node: Node, value: Any, *, resource: bool = False) -> Any:
-    if not resource and is_plain(node):
+    if not resource and not _needs_view(node):
         return value
     kind = type(value)
     if kind is dict:

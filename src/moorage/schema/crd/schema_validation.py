@@ -112,18 +112,11 @@ def _keyword_errors(at: _At) -> Iterator[FieldError]:
         text = "additionalProperties and properties are mutual exclusive"
         yield forbidden(f"{at.path}.additionalProperties", text)
     if isinstance(schema.get("pattern"), str):
-        problem = _pattern_problem(schema["pattern"])
-        if problem:
-            text = f"must be a valid regular expression, but isn't: error parsing regexp: {problem}"
+        try:
+            compile_pattern(schema["pattern"])
+        except BadPattern as error:
+            text = f"must be a valid regular expression, but isn't: error parsing regexp: {error}"
             yield invalid(f"{at.path}.pattern", schema["pattern"], text)
-
-
-def _pattern_problem(pattern: str) -> str:
-    try:
-        compile_pattern(pattern)
-    except BadPattern as error:
-        return str(error)
-    return ""
 
 
 def _extension_errors(at: _At) -> Iterator[FieldError]:

@@ -1,6 +1,6 @@
 """Kubernetes strategic merge patch, matching kube-apiserver 1.36. Inputs are never modified."""
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
@@ -148,7 +148,8 @@ def _ordered(shape: _List, items: list[Any], desired: list[Any], before: list[An
     result: list[Any] = []
     for item in named:
         place = _place(before, shape.identity(item))
-        result += _take_while(others, lambda other, place=place: _place(before, shape.identity(other)) < place)  # type: ignore[misc]
+        while others and _place(before, shape.identity(others[0])) < place:
+            result.append(others.pop(0))
         result.append(item)
     return result + others
 
@@ -156,8 +157,3 @@ def _ordered(shape: _List, items: list[Any], desired: list[Any], before: list[An
 def _place(order: Sequence[Any], key: Any) -> int:
     """Return the index in the old list. New items sort first."""
     return order.index(key) if key in order else -1
-
-
-def _take_while(items: list[Any], holds: Callable[[Any], bool]) -> Iterable[Any]:
-    while items and holds(items[0]):
-        yield items.pop(0)
