@@ -209,8 +209,6 @@ async def test_typed_kinds_return_models(serving: Serving) -> None:
     kind: Kind[Resource] = Kind("x.io", "v1", "Thing", "things", Resource, "A thing.")
 
     async def handler(request: web.Request) -> web.Response:
-        if request.method == "POST":
-            return web.json_response(await request.json())
         obj = {"apiVersion": "x.io/v1", "kind": "Thing", "metadata": {"name": "x", "namespace": "default"}}
         return web.json_response(
             {"metadata": {"resourceVersion": "1"}, "items": [obj]} if "x" not in request.path[-2:] else obj
@@ -220,7 +218,6 @@ async def test_typed_kinds_return_models(serving: Serving) -> None:
         thing = await client.get(kind, KEY)
         assert thing.key == KEY
         assert [item.key for item in (await client.list(kind)).items] == [KEY]
-        assert (await client.create(kind, thing)).kind == "Thing"
 
 
 async def test_guards_apply_to_writes_only(serving: Serving) -> None:

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
+from datetime import datetime
 from pathlib import Path
 from typing import Protocol
 
@@ -19,6 +19,7 @@ from moorage.apiserver.shape_cache import ShapeCache
 from moorage.apiserver.storage.watch_cache import Entry, WatchCache
 from moorage.apiserver.watcher import Watcher
 from moorage.core.meta import JsonObject
+from moorage.core.timestamps import utc_now
 
 
 class Reviewer(Protocol):
@@ -47,7 +48,7 @@ class Api:
     admission: Webhooks
     allocate: Callable[[ServedType, JsonObject], AbstractContextManager[None]]
     check_escalation: Check
-    clock: Callable[[], datetime] = lambda: datetime.now(UTC)
+    clock: Callable[[], datetime] = utc_now
     type_maps: dict[ServedType, TypeMap] = field(default_factory=dict)
     created: ShapeCache = field(default_factory=ShapeCache)
     offload: Offloader = field(default_factory=Offloader)

@@ -1,4 +1,4 @@
-"""Kubernetes API verbs, for dicts (by ResourceType) and typed models (by Kind). Bodies are never logged."""
+"""Kubernetes API verbs. Reads return dicts (by ResourceType) or typed models (by Kind). Bodies are never logged."""
 
 import asyncio
 import math
@@ -125,7 +125,8 @@ class Client:
         """Return an object, or raise NotFound."""
         resource = _resource(rt)
         request = Request("GET", resource.path(key.namespace, key.name), resource.plural, expect="metadata")
-        return _typed(rt, await self._call(request))
+        found: JsonObject = await self._call(request)
+        return found if isinstance(rt, ResourceType) else rt.parse(found)
 
     @overload
     async def list(
@@ -187,39 +188,24 @@ class Client:
         self.calls["WATCH", selection.resource.plural] += 1
         return stream(self._transport, selection, since, self.watch_timing)
 
-    @overload
-    async def create(self, rt: ResourceType, obj: JsonObject, *, dry_run: bool = False) -> JsonObject: ...
-    @overload
-    async def create[R: "Resource"](self, rt: Kind[R], obj: R, *, dry_run: bool = False) -> R: ...
-    async def create[R: "Resource"](
-        self, rt: ResourceType | Kind[R], obj: JsonObject | R, *, dry_run: bool = False
-    ) -> JsonObject | R:
+    async def create(self, rt: ResourceType, obj: JsonObject, *, dry_run: bool = False) -> JsonObject:
         """Create an object (`generateName` works).
 
         Raises:
             AlreadyExists: an object of that name exists.
             Invalid: a rule or webhook refuses it.
         """
-        resource = _resource(rt)
-        wire = _wire(rt, obj)
-        path = resource.path(wire["metadata"].get("namespace", ""))
-        return _typed(rt, await self._write(Request("POST", path, resource.plural, self._query(dry_run), wire)))
+        path = rt.path(obj["metadata"].get("namespace", ""))
+        request = Request("POST", path, rt.plural, self._query(dry_run), _with_type(rt, obj))
+        return cast(JsonObject, await self._write(request))
 
-    @overload
-    async def replace(self, rt: ResourceType, obj: JsonObject, *, dry_run: bool = False) -> JsonObject: ...
-    @overload
-    async def replace[R: "Resource"](self, rt: Kind[R], obj: R, *, dry_run: bool = False) -> R: ...
-    async def replace[R: "Resource"](
-        self, rt: ResourceType | Kind[R], obj: JsonObject | R, *, dry_run: bool = False
-    ) -> JsonObject | R:
+    async def replace(self, rt: ResourceType, obj: JsonObject, *, dry_run: bool = False) -> JsonObject:
         """Replace an object. Raises Conflict if its `resourceVersion` is out of date."""
-        resource = _resource(rt)
-        wire = _wire(rt, obj)
-        key = key_of(wire)
-        guarded = bool(wire["metadata"].get("resourceVersion"))
-        path = resource.path(key.namespace, key.name)
-        request = Request("PUT", path, resource.plural, self._query(dry_run), wire, idempotent=guarded)
-        return _typed(rt, await self._write(request))
+        key = key_of(obj)
+        guarded = bool(obj["metadata"].get("resourceVersion"))
+        path = rt.path(key.namespace, key.name)
+        request = Request("PUT", path, rt.plural, self._query(dry_run), _with_type(rt, obj), idempotent=guarded)
+        return cast(JsonObject, await self._write(request))
 
     async def apply(
         self,
@@ -239,7 +225,7 @@ class Client:
         query = {"force": "true" if force else "false", **self._query(dry_run)}
         if field_manager:
             query["fieldManager"] = field_manager
-        body = {"apiVersion": rt.api_version, "kind": rt.kind, **obj}
+        body = _with_type(rt, obj)
         path = rt.path(key.namespace, key.name, subresource)
         counted = _counted(rt, subresource)
         request = Request("PATCH", path, counted, query, body, _APPLY, idempotent=True)
@@ -371,14 +357,8 @@ def _resource(rt: ResourceType | Kind[Any]) -> ResourceType:
     return rt if isinstance(rt, ResourceType) else rt.resource
 
 
-def _wire[R: "Resource"](rt: ResourceType | Kind[R], obj: JsonObject | R) -> JsonObject:
-    if isinstance(rt, ResourceType):
-        return {"apiVersion": rt.api_version, "kind": rt.kind, **cast(JsonObject, obj)}
-    return rt.to_wire(cast(R, obj))
-
-
-def _typed[R: "Resource"](rt: ResourceType | Kind[R], response: JsonObject) -> JsonObject | R:
-    return response if isinstance(rt, ResourceType) else rt.parse(response)
+def _with_type(rt: ResourceType, obj: JsonObject) -> JsonObject:
+    return {"apiVersion": rt.api_version, "kind": rt.kind, **obj}
 
 
 def _counted(rt: ResourceType, subresource: str) -> str:

@@ -10,13 +10,14 @@ import os
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
+from datetime import datetime
 from functools import cached_property
 from pathlib import Path
 from typing import Any, Protocol
 
 from moorage.core.errors import TransportError
 from moorage.core.secret import SecretText
+from moorage.core.timestamps import utc_now
 from moorage.files import SMALL_FILE, read_limited
 
 from .tls import NO_SECRET
@@ -123,7 +124,7 @@ class ExecPlugin:
     """
 
     spec: ExecSpec
-    now: Callable[[], datetime] = lambda: datetime.now(UTC)
+    now: Callable[[], datetime] = utc_now
     _credential: Credential | None = field(default=None, init=False)
     _expires: datetime | None = field(default=None, init=False)
     _lock: asyncio.Lock = field(default_factory=asyncio.Lock, init=False)
@@ -154,14 +155,10 @@ class ExecPlugin:
                 stderr=None,  # as in kubectl: plugins print login prompts and their errors there
             )
         except OSError as error:
-            raise TransportError(
-                name, f"the credential plugin cannot be started: {error.strerror}", self._hint()
-            ) from error
+            hint = self.spec.install_hint.strip().rstrip(".")
+            raise TransportError(name, f"the credential plugin cannot be started: {error.strerror}", hint) from error
         output = await _output_of(process, self.spec)
         return _status_of(output, self.spec)
-
-    def _hint(self) -> str:
-        return self.spec.install_hint.strip().rstrip(".")
 
     def _info(self) -> str:
         spec: dict[str, Any] = {"interactive": False}

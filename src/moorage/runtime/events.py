@@ -10,14 +10,13 @@ import time
 from collections import OrderedDict
 from collections.abc import Callable
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from itertools import starmap
 
 import structlog
 
 from moorage.core.errors import MoorageError
 from moorage.core.meta import JsonObject, Key, Ref
-from moorage.core.timestamps import format_timestamp
+from moorage.core.timestamps import format_timestamp, utc_now
 from moorage.kube.client import Client
 from moorage.kube.errors import AlreadyExists, NotFound
 from moorage.kube.resources import CORE_EVENTS
@@ -138,12 +137,12 @@ class Recorder:
         try:
             stored = await self._client.get(CORE_EVENTS, key)
             total = int(stored.get("count") or 1) + count
-            await self._client.patch(CORE_EVENTS, key, {"count": total, "lastTimestamp": _stamp()})
+            await self._client.patch(CORE_EVENTS, key, {"count": total, "lastTimestamp": format_timestamp(utc_now())})
         except NotFound:
             await self._client.create(CORE_EVENTS, self._wire(key, regarding, event, count))
 
     def _wire(self, key: Key, regarding: Ref, event: Event, count: int) -> JsonObject:
-        stamp = _stamp()
+        stamp = format_timestamp(utc_now())
         involved = {
             "apiVersion": regarding.api_version,
             "kind": regarding.kind,
@@ -184,10 +183,6 @@ class _Budgets:
         return granted
 
 
-def _stamp() -> str:
-    return format_timestamp(datetime.now(UTC))
-
-
 def _name(regarding: Ref, event: Event) -> str:
     parts = (regarding.kind, regarding.uid, event.type, event.reason, event.message)
     digest = hashlib.sha256("\0".join(parts).encode()).hexdigest()[:16]
@@ -196,6 +191,6 @@ def _name(regarding: Ref, event: Event) -> str:
 
 def _shorten(message: str) -> str:
     data = message.encode()
-    return (
-        message if len(data) <= _MAX_MESSAGE_BYTES else data[: _MAX_MESSAGE_BYTES - 4].decode(errors="ignore") + " ..."
-    )
+    if len(data) <= _MAX_MESSAGE_BYTES:
+        return message
+    return data[: _MAX_MESSAGE_BYTES - 4].decode(errors="ignore") + " ..."

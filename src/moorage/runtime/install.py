@@ -66,40 +66,35 @@ def _rule(group: str, resources: Sequence[str], verbs: Sequence[str], names: Seq
     return {"apiGroups": [group], "resources": list(resources), **bound, "verbs": list(verbs)}
 
 
+def _role(kind: str, metadata: JsonObject, granted: list[JsonObject]) -> JsonObject:
+    return {"apiVersion": "rbac.authorization.k8s.io/v1", "kind": kind, "metadata": metadata, "rules": granted}
+
+
+def _binding(role_kind: str, metadata: JsonObject) -> JsonObject:
+    """Bind the role of the same name to the operator's account."""
+    return {
+        "apiVersion": "rbac.authorization.k8s.io/v1",
+        "kind": f"{role_kind}Binding",
+        "metadata": dict(metadata),
+        "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": role_kind, "name": metadata["name"]},
+        "subjects": [{"kind": "ServiceAccount", "name": ACCOUNT, "namespace": NAMESPACE}],
+    }
+
+
 def rbac(kinds: Sequence[Kind[Any]], access: Iterable[Access]) -> list[JsonObject]:
     """Build the operator's namespace, ServiceAccount, roles and bindings, and the user-facing roles."""
-    subject = {"kind": "ServiceAccount", "name": ACCOUNT, "namespace": NAMESPACE}
     role = "moorage-operator"
+    cluster_wide = {"name": role}
+    namespaced = {"name": role, "namespace": NAMESPACE}
+    own_rules = [_rule(item.group, item.resources, item.verbs, item.names) for item in _OWN_NAMESPACE]
     return [
         {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}},
         {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": ACCOUNT, "namespace": NAMESPACE}},
-        {
-            "apiVersion": "rbac.authorization.k8s.io/v1",
-            "kind": "ClusterRole",
-            "metadata": {"name": role},
-            "rules": rules(kinds, access),
-        },
-        {
-            "apiVersion": "rbac.authorization.k8s.io/v1",
-            "kind": "ClusterRoleBinding",
-            "metadata": {"name": role},
-            "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": role},
-            "subjects": [subject],
-        },
+        _role("ClusterRole", cluster_wide, rules(kinds, access)),
+        _binding("ClusterRole", cluster_wide),
         *user_roles(kinds),
-        {
-            "apiVersion": "rbac.authorization.k8s.io/v1",
-            "kind": "Role",
-            "metadata": {"name": role, "namespace": NAMESPACE},
-            "rules": [_rule(item.group, item.resources, item.verbs, item.names) for item in _OWN_NAMESPACE],
-        },
-        {
-            "apiVersion": "rbac.authorization.k8s.io/v1",
-            "kind": "RoleBinding",
-            "metadata": {"name": role, "namespace": NAMESPACE},
-            "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": role},
-            "subjects": [subject],
-        },
+        _role("Role", namespaced, own_rules),
+        _binding("Role", namespaced),
     ]
 
 
@@ -119,15 +114,9 @@ def _aggregated_role(kinds: Sequence[Kind[Any]], to: str, verbs: Sequence[str]) 
     found: dict[str, list[str]] = {}
     for kind in kinds:
         found.setdefault(kind.group, []).append(kind.plural)
-    return {
-        "apiVersion": "rbac.authorization.k8s.io/v1",
-        "kind": "ClusterRole",
-        "metadata": {
-            "name": f"moorage-{to}",
-            "labels": {f"rbac.authorization.k8s.io/aggregate-to-{name}": "true" for name in groups},
-        },
-        "rules": [_rule(group, plurals, verbs) for group, plurals in found.items()],
-    }
+    labels = {f"rbac.authorization.k8s.io/aggregate-to-{name}": "true" for name in groups}
+    granted = [_rule(group, plurals, verbs) for group, plurals in found.items()]
+    return _role("ClusterRole", {"name": f"moorage-{to}", "labels": labels}, granted)
 
 
 def webhook_configurations(

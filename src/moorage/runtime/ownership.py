@@ -32,9 +32,7 @@ class ForeignObject(TransportError):
             fix = name_conflict_advice(rt.kind, owner)
 
         super().__init__(f"{rt.kind} {key}", why, fix)
-        self.resource = rt
         self.key = key
-        self.owner = owner
 
 
 def name_conflict_advice(kind: str, owner: Ref | None) -> str:

@@ -134,16 +134,12 @@ def no_keys(_obj: JsonObject, _caches: Caches) -> Iterable[Key]:
 
 def owned(kind: Kind[Any]) -> Keys:
     """Enqueue the controlling owner, if it is of this kind."""
-    return owned_by(kind.resource)
-
-
-def owned_by(owner: ResourceType) -> Keys:
 
     def keys(obj: JsonObject, _caches: Caches) -> Iterable[Key]:
         found = controller_of(obj)
-        if found is None or found.kind != owner.kind or found.api_version.partition("/")[0] != owner.group:
+        if found is None or found.kind != kind.kind or found.api_version.partition("/")[0] != kind.group:
             return ()
-        return (found.key if owner.namespaced else Key("", found.key.name),)
+        return (found.key,)
 
     return keys
 

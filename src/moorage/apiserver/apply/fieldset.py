@@ -18,7 +18,7 @@ _ENCODER = json.JSONEncoder(sort_keys=True, separators=(",", ":"), ensure_ascii=
 
 
 def compact(value: Any) -> str:
-    """JSON without spaces and with sorted keys: the text form inside path elements."""
+    """JSON without spaces and with sorted keys, as in path elements."""
     return _ENCODER.encode(value)
 
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from moorage.apiserver.apply.compare import Difference, difference
 from moorage.apiserver.apply.fieldmanagers import APPLY, BEFORE_FIRST_APPLY, UPDATE, Manager, Managers, Owned, encode
-from moorage.apiserver.apply.fieldset import FieldSet
+from moorage.apiserver.apply.fieldset import FieldSet, compact
 from moorage.apiserver.apply.ownership import (
     UNOWNED,
     cleaned,
@@ -129,9 +129,9 @@ def _undated(managers: Managers, manager: Manager, before: Owned | None) -> Mana
 
 
 def _stored(live: JsonObject | None, applied: JsonObject) -> JsonObject:
-    return (
-        {"apiVersion": applied["apiVersion"], "kind": applied["kind"], "metadata": {}} if live is None else plain(live)
-    )
+    if live is None:
+        return {"apiVersion": applied["apiVersion"], "kind": applied["kind"], "metadata": {}}
+    return plain(live)
 
 
 def _managers(live: JsonObject | None, write: _Write) -> Managers:
@@ -168,26 +168,19 @@ def _prune(merged: JsonObject, last: FieldSet, managers: Managers, types: TypeMa
     named_last = FieldSet(named_last.members - {"f:metadata"}, named_last.children)  # never prune metadata itself
     bare = remove(root, merged, named_last)
     owned = with_named(root, union_of(managers.values()))
-    whole = with_named(root, everything(types, merged))
-    kept = with_named(root, everything(types, bare))
+    whole = with_named(root, fields_of(root, merged))
+    kept = with_named(root, fields_of(root, bare))
     bare = remove(root, merged, whole.difference(kept).difference(owned))
-    kept = with_named(root, everything(types, bare))
+    kept = with_named(root, fields_of(root, bare))
     pruned: JsonObject = remove(root, merged, whole.difference(kept).intersection(named_last))
     return pruned
-
-
-def everything(types: TypeMap, obj: Mapping[str, Any]) -> FieldSet:
-    """All fields that an object has; system fields are never given up."""
-    return fields_of(types.root, obj)
 
 
 def _note_last_applied(result: JsonObject, applied: JsonObject, write: _Write) -> None:
     """Keep kubectl's annotation current, so that users can return to client-side apply."""
     annotations = result["metadata"].get("annotations") or {}
     if write.manager.name == "kubectl" and not write.manager.subresource and LAST_APPLIED in annotations:
-        annotations[LAST_APPLIED] = (
-            json.dumps(applied, sort_keys=True, separators=(",", ":"), ensure_ascii=False) + "\n"
-        )
+        annotations[LAST_APPLIED] = compact(applied) + "\n"
 
 
 def _title(obj: Mapping[str, Any]) -> str:

@@ -17,6 +17,7 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import chain
 from pathlib import Path
+from typing import Any
 
 from moorage.core.errors import StorageError
 from moorage.supervision import log_failure
@@ -259,45 +260,34 @@ class Store:
 
     async def revision_at(self, at: float) -> int:
         """The newest revision that was written at or before `at` (seconds since the epoch); 0 for none."""
-        return await asyncio.to_thread(
-            self._read_one, "SELECT COALESCE(MAX(rev), 0) FROM log WHERE at <= ?", (int(at),)
+        [(revision,)] = await asyncio.to_thread(
+            self._read, "SELECT COALESCE(MAX(rev), 0) FROM log WHERE at <= ?", int(at)
         )
-
-    def _read_one(self, query: str, values: tuple[int | str, ...]) -> int:
-        with self._reading:
-            assert self._reader is not None
-            found: int = self._reader.execute(query, values).fetchone()[0]
-            return found
+        return int(revision)
 
     async def older(self, storage: str, at: float) -> list[str]:
         """Keys of `storage` whose current record was written before `at` (seconds since the epoch)."""
-        return await asyncio.to_thread(self._older, storage, int(at))
-
-    def _older(self, storage: str, at: int) -> list[str]:
-        with self._reading:
-            assert self._reader is not None
-            rows = self._reader.execute(
-                "SELECT c.key FROM current c JOIN log l ON l.rev = c.rev WHERE c.storage = ? AND l.at < ?",
-                (storage, at),
-            ).fetchall()
-        return [key for (key,) in rows]
+        query = "SELECT c.key FROM current c JOIN log l ON l.rev = c.rev WHERE c.storage = ? AND l.at < ?"
+        return [key for (key,) in await asyncio.to_thread(self._read, query, storage, int(at))]
 
     async def history(self, storage: str, since: int, until: int) -> list[Past]:
         """All records of `storage` with since < revision <= until, oldest first."""
         return await asyncio.to_thread(self._history, storage, since, until)
 
     def _history(self, storage: str, since: int, until: int) -> list[Past]:
-        with self._reading:
-            assert self._reader is not None
-            rows = self._reader.execute(
-                "SELECT l.rev, l.key, l.prev, l.deleted, l.value, p.value FROM log l LEFT JOIN log p ON p.rev = l.prev"
-                " WHERE l.storage = ? AND l.rev > ? AND l.rev <= ? ORDER BY l.rev",
-                (storage, since, until),
-            ).fetchall()
+        query = (
+            "SELECT l.rev, l.key, l.prev, l.deleted, l.value, p.value FROM log l LEFT JOIN log p ON p.rev = l.prev"
+            " WHERE l.storage = ? AND l.rev > ? AND l.rev <= ? ORDER BY l.rev"
+        )
         return [
             Past(Record(rev, storage, key, prev, bool(deleted), value), before)
-            for rev, key, prev, deleted, value, before in rows
+            for rev, key, prev, deleted, value, before in self._read(query, storage, since, until)
         ]
+
+    def _read(self, query: str, *values: int | str) -> list[Any]:
+        with self._reading:
+            assert self._reader is not None
+            return self._reader.execute(query, values).fetchall()
 
     async def _run(self, work: Callable[[sqlite3.Connection], object]) -> None:
         loop = asyncio.get_running_loop()

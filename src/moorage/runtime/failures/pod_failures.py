@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
-from moorage.core.meta import JsonObject, is_terminating
+from moorage.core.meta import JsonObject, is_terminating, status_of
 from moorage.runtime.failures.log_lines import relevant_line
 
 type Clean = Callable[[str], str]
@@ -56,7 +56,7 @@ def troubled_pods(pods: Iterable[JsonObject]) -> dict[str, list[JsonObject]]:
     for pod in sorted(pods, key=lambda item: str(item["metadata"].get("creationTimestamp", "")), reverse=True):
         owner = job_name(pod)
         # A Deployment's evicted pods stay until they are garbage collected, long after their replacement runs.
-        outdated = replaced and owner == SERVING and _status(pod).get("phase") == "Failed"
+        outdated = replaced and owner == SERVING and status_of(pod).get("phase") == "Failed"
         replaced = replaced or owner == SERVING
         if not outdated and not _works(pod):
             found.setdefault(owner, []).append(pod)
@@ -91,23 +91,19 @@ def with_rollout_causes(text: str, deployment: JsonObject | None, pod_cause: str
 
 
 def pod_condition(pod: JsonObject, type_: str) -> JsonObject:
-    return next((item for item in _status(pod).get("conditions") or () if item["type"] == type_), {})
-
-
-def _status(pod: JsonObject) -> JsonObject:
-    return pod.get("status") or {}
+    return next((item for item in status_of(pod).get("conditions") or () if item["type"] == type_), {})
 
 
 def _works(pod: JsonObject) -> bool:
     ready = pod_condition(pod, "Ready").get("status") == "True"
-    return ready or is_terminating(pod) or _status(pod).get("phase") == "Succeeded"
+    return ready or is_terminating(pod) or status_of(pod).get("phase") == "Succeeded"
 
 
 def _causes(pod: JsonObject, clean: Clean) -> Iterator[str]:
     if _is_on_lost_node(pod):
         yield _lost_node_message(pod)
 
-    status = _status(pod)
+    status = status_of(pod)
     scheduled = pod_condition(pod, "PodScheduled")
     if scheduled.get("status") == "False":
         detail = str(scheduled.get("message") or "").partition(" preemption: ")[0]
@@ -141,7 +137,7 @@ def _lost_node_message(pod: JsonObject) -> str:
 
 def _unfinished_containers(pod: JsonObject) -> list[JsonObject]:
     """Skip ready containers, which include completed init containers: their earlier failures no longer matter."""
-    status = _status(pod)
+    status = status_of(pod)
     states = [*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())]
     return [item for item in states if not item.get("ready") or _is_initializing(pod, item)]
 
@@ -151,7 +147,7 @@ def _is_initializing(pod: JsonObject, container: JsonObject) -> bool:
 
     An init container can be reported as ready during each retry, which would hide its failure meanwhile.
     """
-    is_init = container in (_status(pod).get("initContainerStatuses") or ())
+    is_init = container in (status_of(pod).get("initContainerStatuses") or ())
     is_sidecar = _declared(pod, container).get("restartPolicy") == "Always"
     return is_init and not is_sidecar and "running" in (container.get("state") or {})
 

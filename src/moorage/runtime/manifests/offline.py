@@ -14,7 +14,7 @@ from moorage.core.redaction import without_credentials
 from moorage.core.spelling import did_you_mean
 from moorage.runtime.manifests.files import Note
 from moorage.runtime.overrides import override_warnings
-from moorage.schema.fielderror import FieldError
+from moorage.schema.fielderror import FieldError, invalid, required
 from moorage.schema.review import Admission, Review
 from moorage.schema.structural import blocks_rules
 
@@ -65,7 +65,7 @@ class LintResult(NamedTuple):
         return not any(strict or finding.severity == "error" for finding in self.findings)
 
     def to_wire(self, *, strict: bool = False) -> JsonObject:
-        rows = [{name: getattr(finding, name) for name in Finding._fields} for finding in self.findings]
+        rows = [finding._asdict() for finding in self.findings]
         notes = {"notes": [note._asdict() for note in self.notes]} if self.notes else {}
         roles = {"roles": [role._asdict() for role in self.roles]} if self.roles else {}
         return {"valid": self.valid(strict=strict), "objects": self.objects, "findings": rows, **notes, **roles}
@@ -280,13 +280,10 @@ def _key(obj: JsonObject) -> Key:
 
 
 def _type_of(obj: JsonObject) -> tuple[str, str]:
-    group, slash, _ = obj["apiVersion"].rpartition("/")
-    return (group if slash else "", obj["kind"])
+    return obj["apiVersion"].rpartition("/")[0], obj["kind"]
 
 
 def _name_errors(key: Key) -> list[FieldError]:
-    from moorage.schema.fielderror import invalid, required
-
     if not key.name:
         return [required("metadata.name", "name or generateName is required")]
     found = [invalid("metadata.name", key.name, text) for text in names.dns1123_subdomain(key.name)]

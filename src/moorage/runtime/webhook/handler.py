@@ -9,6 +9,7 @@ from moorage.core import json as wire
 from moorage.core.addresses import Network
 from moorage.core.timestamps import utc_now
 from moorage.http.server import BodyTooLarge, Handler, read_body
+from moorage.runtime.webhook.review import failure_status
 from moorage.schema.review import Admission
 
 from .review import Malformed, Siblings, Webhooks, no_siblings
@@ -23,7 +24,6 @@ class _Refused(Exception):
     def __init__(self, status: int, message: str) -> None:
         super().__init__(message)
         self.status = status
-        self.message = message
 
 
 def serve(
@@ -43,13 +43,13 @@ def serve(
             decide = responders.get(path)
             if decide is None:
                 raise _Refused(404, "no webhook has this path")
-            status, body = 200, wire.dumps(decide(await _read_review(request)))
+            status, body = 200, decide(await _read_review(request))
         except Malformed as error:
-            status, body = 400, _status(400, "BadRequest", str(error))
+            status, body = 400, failure_status(400, "BadRequest", str(error))
         except _Refused as error:
-            status, body = error.status, _status(error.status, "BadRequest", error.message)
+            status, body = error.status, failure_status(error.status, "BadRequest", str(error))
         counted(path if path in responders else "", status)
-        return web.Response(status=status, body=body, content_type="application/json")
+        return web.Response(status=status, body=wire.dumps(body), content_type="application/json")
 
     return app
 
@@ -69,8 +69,3 @@ async def _read_review(request: web.BaseRequest) -> dict[str, object]:
         return wire.loads(body)  # type: ignore[no-any-return]
     except (ValueError, RecursionError) as error:
         raise _Refused(400, "the body is not JSON") from error
-
-
-def _status(code: int, reason: str, message: str) -> bytes:
-    status = {"apiVersion": "v1", "kind": "Status", "metadata": {}, "status": "Failure"}
-    return wire.dumps({**status, "code": code, "reason": reason, "message": message})

@@ -208,5 +208,9 @@ def _invalid(request: JsonObject, admission: Admission, errors: Sequence[FieldEr
 
 
 def _denied(code: int, reason: str, message: str) -> JsonObject:
+    return {"allowed": False, "status": failure_status(code, reason, message)}
+
+
+def failure_status(code: int, reason: str, message: str) -> JsonObject:
     status = {"apiVersion": "v1", "kind": "Status", "metadata": {}, "status": "Failure"}
-    return {"allowed": False, "status": {**status, "code": code, "reason": reason, "message": message}}
+    return {**status, "code": code, "reason": reason, "message": message}

@@ -11,7 +11,7 @@ import ssl
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
+from datetime import datetime
 from pathlib import Path
 from typing import Protocol
 
@@ -21,6 +21,7 @@ from moorage.core.cluster_domain import service_host
 from moorage.core.errors import InputError, MoorageError
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 from moorage.core.secret import SecretText
+from moorage.core.timestamps import utc_now
 from moorage.http.certificates import Pair, create_authority, issue, needs_renewal, unexpired_bundle
 from moorage.http.server import Handler
 from moorage.kube.client import Client
@@ -82,7 +83,7 @@ class SelfManagedCA:
 
     client: Client
     place: WebhookLocation = _DEFAULT_LOCATION
-    now: Callable[[], datetime] = lambda: datetime.now(UTC)
+    now: Callable[[], datetime] = utc_now
     _issued: Pair | None = field(default=None, init=False)
     _issuer: str = field(default="", init=False)
 
