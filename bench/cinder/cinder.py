@@ -20,7 +20,7 @@ from bench.harness.machine import cpu_seconds, rss_mib
 from bench.harness.plan import Plan
 from bench.harness.servers import NAMESPACE, embedded_server
 from bench.harness.table import Row, format_number, paired, spread
-from bench.harness.watching import until
+from moorage.app.wait.watch import until
 from moorage.cinder import SYSTEM
 from moorage.cinder.types.backend import KIND as BACKEND
 from moorage.cinder.types.service import KIND as CINDER

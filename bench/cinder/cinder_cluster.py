@@ -13,7 +13,7 @@ from ipaddress import IPv4Address
 from aiohttp import web
 
 from bench.harness.servers import NAMESPACE
-from bench.harness.watching import objects
+from moorage.app.wait.watch import objects
 from moorage.cinder.types.service import KIND as CINDER
 from moorage.cinder.types.service import PROFILE
 from moorage.cinder.workload import names

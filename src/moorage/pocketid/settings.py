@@ -5,9 +5,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import UTC, tzinfo
 from typing import Final
-from zoneinfo import ZoneInfo
 
+from moorage.core.cron import time_zone
 from moorage.core.durations import parse_duration
+from moorage.core.errors import InputError
 
 RESYNC: Final = 120.0
 """Seconds between polls. Pocket-ID has no change notifications."""
@@ -45,6 +46,6 @@ def _resync(text: str) -> float:
 
 def _zone(name: str) -> tzinfo:
     try:
-        return ZoneInfo(name) if name else UTC
-    except OSError, ValueError:
+        return time_zone(name.removeprefix(":")) if name else UTC
+    except InputError:
         return UTC

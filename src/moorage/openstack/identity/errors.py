@@ -9,15 +9,12 @@ from moorage.core.remote_errors import RemoteError, redact
 class IdentityError(RemoteError):
     """A failed Identity API request."""
 
-    code = "identity_error"
     is_keystones = False
     """Whether the response had Keystone's error body, which that of a proxy lacks."""
 
 
 class Unreachable(IdentityError):
     """No response: the connection failed or timed out, or the name did not resolve."""
-
-    code = "identity_unreachable"
 
 
 class NotConnected(Unreachable):
@@ -31,8 +28,6 @@ class Untrusted(NotConnected):
 class InvalidResponse(IdentityError):
     """The response is not from the Identity API, such as a redirect, HTML or an oversized body."""
 
-    code = "identity_nonsense"
-
 
 class IncompleteList(InvalidResponse):
     """Keystone returned only part of a list, so a missing item proves nothing."""
@@ -45,8 +40,6 @@ class ListTooLong(IncompleteList):
 class Unauthorized(IdentityError):
     """401, or 404 for the token itself, even after a fresh login."""
 
-    code = "identity_unauthorized"
-
 
 class MethodDisabled(Unauthorized):
     """401 because `[auth] methods` lacks the login's method. Keystone has not checked the credential."""
@@ -55,31 +48,21 @@ class MethodDisabled(Unauthorized):
 class Forbidden(IdentityError):
     """403, for example when deleting an enabled domain."""
 
-    code = "identity_forbidden"
-
 
 class NotFound(IdentityError):
     """404: the object does not exist."""
-
-    code = "identity_not_found"
 
 
 class Conflict(IdentityError):
     """409: the name or ID is taken."""
 
-    code = "identity_conflict"
-
 
 class Refused(IdentityError):
     """Any other 4xx status."""
 
-    code = "identity_refused"
-
 
 class ServerFailed(IdentityError):
     """A 5xx status."""
-
-    code = "identity_server_failed"
 
 
 _DIRECTORY_SIZE_LIMIT: Final = "returned by LDAP exceeded size limit"
