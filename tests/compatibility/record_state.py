@@ -11,26 +11,29 @@ import sys
 import tempfile
 from pathlib import Path
 
+from tests.keystone.project.harness import entry, project
 from tests.keystone.state.harness import directory, open_site
 
 ADDRESS = {"host": "127.0.5.1", "port": 15000}
 """Fixed, because a state file is valid only for its cloud's URL."""
+TEAM = project(groups=[entry("staff", "reader")])
 
 
 def tables(cloud):
-    """The stub's dictionaries that an LDAP backend with roles uses."""
+    """The stub's dictionaries that an LDAP backend with roles and a project use."""
     return {
         "domains": cloud.domains,
         "configs": cloud.configs,
         "services": cloud.services,
         "groups": cloud.federated.groups,
+        "projects": cloud.federated.projects,
         "roles": cloud.federated.roles,
     }
 
 
 async def record(folder):
     async with open_site(folder, **ADDRESS) as site:
-        await site.apply(directory("member", "reader"))
+        await site.apply(directory("member", "reader"), TEAM)
 
         return {
             "state": json.loads(site.state.read_text()),

@@ -1,5 +1,6 @@
 """`moorage up` on the data directories and backups of earlier releases. `tools/generators/data_fixture.py` records them."""
 
+import asyncio
 import json
 import signal
 import sys
@@ -8,6 +9,7 @@ from pathlib import Path
 
 import aiohttp
 import pytest
+from demos.steps import Commands
 from tests.compatibility.archives import unpack
 from tests.compatibility.releases import RELEASES
 from tests.real.process import Command, poll
@@ -101,7 +103,7 @@ def _up(data: Path, _image: None) -> Iterator[None]:
     [name if name in SERVED_IN_CI else pytest.param(name, marks=pytest.mark.acceptance) for name in RECORDED],
     indirect=True,
 )
-async def test_keystone_serves_its_old_database(expected: JsonObject) -> None:
+async def test_keystone_serves_its_old_database(data: Path, expected: JsonObject) -> None:
     async def project_found() -> bool:
         try:
             async with aiohttp.ClientSession(expected["url"], raise_for_status=True) as http:
@@ -114,3 +116,18 @@ async def test_keystone_serves_its_old_database(expected: JsonObject) -> None:
         return True
 
     await until(project_found)
+
+    review = data.with_name("review.json")
+    if review.exists():  # reviews began with 0.9.0
+        changes = await asyncio.to_thread(compare_with, review, Commands(data.parent), expected)
+        assert (changes["gained"], changes["lost"]) == ([], [])
+        assert len(changes["rows"]) == len(json.loads(review.read_text())["rows"]) > 0
+
+
+def compare_with(review: Path, commands: Commands, expected: JsonObject) -> JsonObject:
+    password = expected["login"]["auth"]["identity"]["password"]["user"]["password"]
+    auth = {"auth_url": f"{expected['url']}/v3", "username": "admin", "password": password}
+    auth |= {"user_domain_id": "default", "system_scope": "all"}
+    (commands.folder / "clouds.yaml").write_text(json.dumps({"clouds": {"recorded": {"auth": auth}}}))
+
+    return dict(json.loads(commands.moorage(f"keystone review --os-cloud recorded --old {review} -o json")))

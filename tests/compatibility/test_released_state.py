@@ -4,7 +4,7 @@ import json
 from pathlib import Path
 
 import pytest
-from tests.compatibility.record_state import ADDRESS, tables
+from tests.compatibility.record_state import ADDRESS, TEAM, tables
 from tests.compatibility.releases import RELEASES
 from tests.keystone.state.harness import directory, open_site
 
@@ -20,16 +20,18 @@ async def site(request, tmp_path):
         opened.cloud.federated.grants.update(map(tuple, recorded["grants"]))
         for name, table in tables(opened.cloud).items():
             table.clear()
-            table.update(recorded["tables"][name])
+            table.update(recorded["tables"].get(name, {}))
 
         yield opened
 
 
 async def test_a_role_that_the_release_granted_is_revoked(site):
+    teams = [TEAM] if site.cloud.federated.projects else []  # projects began with 0.9.0
     assert site.roles == {"member", "reader"}
 
-    await site.apply(directory("reader"))
+    await site.apply(directory("reader"), *teams)
     assert site.roles == {"reader"}
 
     await site.change("delete", "--yes")
     assert (site.cloud.configs, site.cloud.services) == ({}, {})
+    assert [project["enabled"] for project in site.cloud.federated.projects.values()] == [False] * len(teams)
