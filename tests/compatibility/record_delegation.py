@@ -25,7 +25,8 @@ from moorage.delegation.ec2 import credentials
 from moorage.delegation.tokens.validation import validate
 
 ALICE = static_user("alice")
-OPTIONS = {"ec2_credentials": True}
+OPTIONS = {"ec2_credentials": True, "grace_period": 0}
+"""A grant in its grace period would depend on the time at which the archive is read."""
 
 
 async def before_backup(service):

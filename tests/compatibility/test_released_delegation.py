@@ -58,7 +58,10 @@ async def assert_serves(service, expected, *changed):
     assert without(grants, "links", *added, *changed) == without(expected["grants"], "links", *changed)
     clients = (await service.admin("GET", "clients"))["oauth2_clients"]
     assert without(clients, "unlimited_roles") == without(expected["clients"], "unlimited_roles")
-    assert {client["provider_id"] for client in clients if client["unlimited_roles"]} == {"suspended", "magnum"}
+
+    has_default_ceiling = "unlimited_roles" in expected["clients"][0]  # that began with 0.9.0
+    unlimited = {client["provider_id"] for client in clients if client["unlimited_roles"]}
+    assert unlimited == (set() if has_default_ceiling else {"suspended", "magnum"})
 
     grant_ids = dict(expected["grant_ids"])
     if limited := grant_ids.pop("limited", None):  # limits began with 0.6.0
@@ -88,7 +91,7 @@ def test_the_configuration_is_accepted(config):
     assert config.delegation.ec2_credentials
 
 
-@pytest.mark.parametrize("directory", ["0.2.0", RELEASES[-1]], indirect=True)
+@pytest.mark.parametrize("directory", ["0.2.0", "0.8.0"], indirect=True)
 async def test_an_upgrade_deletes_no_audit_file(directory, time_machine):
     before = {path: path.read_bytes() for path in (directory / "audit").glob("*.jsonl")}
     time_machine.move_to(time.time() + 400 * 86400, tick=True)
