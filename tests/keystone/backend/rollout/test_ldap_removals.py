@@ -14,7 +14,7 @@ from moorage.core.health import PROBE_AT
 from moorage.keystone.backend.delivery.accepted import record
 from moorage.keystone.backend.rollout.identity_gate import gate
 from moorage.keystone.backend.rollout.reverts import is_revert, replaced_search
-from moorage.keystone.backend.settings.ldap.disabled_accounts import ACCOUNT_LOCK
+from moorage.keystone.backend.settings.ldap.disabled_accounts import ACCOUNT_LOCK, EVERYONE_ENABLED
 from moorage.keystone.types.backend import KIND
 
 SUB = {"query_scope": "sub"}
@@ -54,6 +54,7 @@ PARTS = {
     "a filter of first groups": ({}, GROUPS | {"group_filter": "(a=1)"}, None),
     "a first flag": ({}, FLAG, FLAG),
     "a first flag beside a lost option": (SUB, FLAG, SUB | FLAG),
+    "a flag that replaces the lines of an upgrade": (EVERYONE_ENABLED, FLAG, FLAG),
     "a flag that replaces another": ({"user_enabled_attribute": "old"}, FLAG, None),
     "a flag that repeats the defaults": ({}, {"user_enabled_invert": "true", "user_enabled_default": "false"}, None),
     "the default flag, stated": ({}, dict(ACCOUNT_LOCK.options), None),

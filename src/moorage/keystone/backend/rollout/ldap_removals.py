@@ -14,7 +14,7 @@ from moorage.keystone.backend.delivery.accepted import with_fields
 from moorage.keystone.backend.settings import causes
 from moorage.keystone.backend.settings.compare.effects import Effect, enables_everyone
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, path_of
-from moorage.keystone.backend.settings.ldap.disabled_accounts import enabled_options, uses_enabled_defaults
+from moorage.keystone.backend.settings.ldap.disabled_accounts import EVERYONE_ENABLED, enabled_options
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
 
 _FOUND_BY_RECONCILE: Final = (causes.DIRECTORY_REJECTS, causes.TRIAL_FAILED, causes.UNUSABLE_SETTINGS)
@@ -96,9 +96,11 @@ def _narrowed(running: Spec, declared: Spec, *, reads_flag: bool) -> Iterator[tu
         yield path_of("group_filter"), _with_search(running, "groups", filter=query)
 
     flag = enabled_options(declared.extra_options or {})
-    has_no_flag = uses_enabled_defaults(running.extra_options or {}) and not reads_flag
+    running_options = running.extra_options or {}
+    running_flag = enabled_options(running_options)
+    has_no_flag = running_flag == EVERYONE_ENABLED if running_flag else not reads_flag
     if flag and has_no_flag and edit.changes_enabled_flag and not enables_everyone(edit.after):
-        options = (running.extra_options or {}) | flag
+        options = {name: value for name, value in running_options.items() if name not in running_flag} | flag
         yield path_of(min(flag)), running.model_copy(update={"extra_options": options})
 
     if edit.effects("user_tree_dn") == _ONLY_CUTS:
