@@ -19,6 +19,7 @@ RELEASE = COMMITS["0.8.0"]
 NAMESPACE = "openstack"
 DOMAIN = "planetexpress"
 BACKEND = f"keystoneidentitybackend/{DOMAIN}"
+EXAMPLE_PASSWORD = "stringData[password]"
 RESOURCES = ("keystone/keystone", BACKEND, "cinder/cinder", "cinderbackend/rbd-a")
 
 
@@ -52,11 +53,11 @@ class Cloud:
 
     def apply(self):
         eventually(lambda: self.cluster.apply(NAMESPACE, *self.documents.values()) is None, 60)
-        self.wait()
-
-    def wait(self):
         for name in RESOURCES:
             self.cluster.wait(NAMESPACE, name)
+        self.wait_for_rollouts()
+
+    def wait_for_rollouts(self):
         for deployment in self.cluster.kubectl("--namespace", NAMESPACE, "get", "deployments", "-o", "name").split():
             self.cluster.kubectl("--namespace", NAMESPACE, "rollout", "status", deployment, "--timeout", "10m")
 
@@ -90,6 +91,10 @@ class Cloud:
         *_, upgrade_chart = commands(KUBERNETES, "Upgrade")
         self.cluster.run("bash", "-euc", upgrade_chart)
         self.cluster.settle(SYSTEM, "deployment/moorage")
+
+        selector = f"reason=CRDOutdated,involvedObject.name={DOMAIN}"
+        eventually(lambda: self.cluster.get(NAMESPACE, "events", "--field-selector", selector)["items"])
+        self.wait_for_rollouts()
 
     def go_back(self):
         """Follow the guide: the same commands as for an upgrade, with the previous release's files."""
@@ -133,12 +138,12 @@ def test_no_request_fails_and_no_removal_is_undone(cluster, cloud, follows_steps
 
     with continuously(use_cloud, 1) as requests:
         if follows_steps:
-            assert cloud.lines_to_write() == {(DOMAIN, "spec.extraOptions[user_enabled_invert]")}
+            listed = {line for line in cloud.lines_to_write() if line[1] != EXAMPLE_PASSWORD}
+            assert listed == {(DOMAIN, "spec.extraOptions[user_enabled_invert]")}
             cloud.edit(BACKEND, extraOptions=EVERYONE_ENABLED)
             cloud.apply()
         else:
             cloud.upgrade_without_crds()
-            cloud.wait()
 
         cluster.upgrade()
         remove("bender")

@@ -172,6 +172,20 @@ async def test_own_write_is_visible_and_not_undone_by_older_events(client: Clien
         assert events == ["added", "changed", "added"]
 
 
+async def test_own_write_restores_a_status_that_an_outdated_watch_pruned(client: Client) -> None:
+    reflector = Reflector(client, CONFIG_MAPS, namespace="default")
+    watched = await client.create(CONFIG_MAPS, config_map("x"))
+    async with running(reflector):
+        statuses = []
+        reflector.subscribe(lambda _old, new: statuses.append(new.get("status")))
+        statuses.clear()
+
+        for _ in range(2):
+            reflector.note(watched | {"status": {"added": True}})
+
+        assert statuses == [{"added": True}]
+
+
 async def test_own_delete_is_visible_and_not_undone_by_late_events(client: Client) -> None:
     reflector = Reflector(client, CONFIG_MAPS, namespace="default")
     created = await client.create(CONFIG_MAPS, config_map("x"))

@@ -96,10 +96,15 @@ class Reflector:
         version = version_of(obj)
         if self.namespace not in ("", key.namespace):  # the watch would never update it
             return
+
         known = self._objects.get(key)
-        if version <= self._watched_version or (known is not None and version <= version_of(known)):
-            return
-        self._store(key, obj)
+        if known is not None and version == version_of(known):
+            # While a CRD is replaced, a watch still prunes the fields that the previous schema lacks. Repeating the
+            # write then changes nothing on the server, so only its response can correct the cache.
+            if obj.get("status") != known.get("status"):
+                self._store(key, obj)
+        elif version > self._watched_version and (known is None or version > version_of(known)):
+            self._store(key, obj)
 
     def forget(self, key: Key, uid: str) -> None:
         """Remove an object that we deleted."""
