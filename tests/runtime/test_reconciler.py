@@ -13,7 +13,7 @@ from tests.crashpoints import Fence, cached_context, every_crash_point, reconcil
 from tests.waiting import until
 
 from moorage.apiserver.server import Server
-from moorage.core.conditions import false
+from moorage.core.conditions import false, true
 from moorage.core.meta import JsonObject, Key, owner_reference, ref_of
 from moorage.core.outcome import Done, Failed, Outcome, Waiting
 from moorage.core.reconcile_request import RECONCILE_AT, is_unacknowledged
@@ -427,3 +427,27 @@ async def test_status_field_unknown_to_the_crd_warns_once(client: Client) -> Non
         await reconciler(KEY)
     (warning,) = (event for event in events if event.reason == "CRDOutdated")
     assert warning.message.startswith(f"the API server dropped status.newer: CRD widgets.{KIND.group} is older")
+
+
+@pytest.mark.parametrize("is_ready", [False, True])
+async def test_unready_resource_names_an_outdated_crd_while_it_drops_a_field(client: Client, is_ready: bool) -> None:
+    status = {"newer": "x"}
+
+    def report(_state: WidgetState, _outcome: Outcome) -> Report:
+        rolled_out = true("RolledOut", "Done") if is_ready else false("RolledOut", "Wait", "soon")
+        ready = true("Ready", "Done") if is_ready else false("Ready", "Wait", "RolledOut: soon")
+        return Report((rolled_out, false("Other", "Unrelated", "no cause"), ready), status)
+
+    async def naming_the_field() -> set[str]:
+        await reconciler(KEY)
+        await reconciler(KEY)
+        stored = (await client.get(WIDGETS, KEY))["status"]["conditions"]
+        return {item["type"] for item in stored if "status.newer" in item["message"]}
+
+    await create_widget(client, widget("w"))
+    async with cached_context(client, [CONTROLLER]) as ctx:
+        reconciler = Reconciler(replace(CONTROLLER, report=report), ctx)
+        assert await naming_the_field() == (set() if is_ready else {"Ready", "RolledOut"})
+
+        status.clear()
+        assert await naming_the_field() == set()

@@ -8,7 +8,7 @@ Reconciliation is level-triggered: it receives a key, never the event that cause
 from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Final, cast
 
@@ -31,7 +31,7 @@ from .late_requests import AWAITING_LATE_REQUESTS, LATE_REQUEST_BOUND
 from .lazy_cache import LazyReflector, NotLoaded
 from .parsing import describe
 from .spec import ControllerSpec, Event, Finalized, Report
-from .status import desired_status
+from .status import desired_status, with_further_cause
 
 if TYPE_CHECKING:
     from .clusters.registry import Clusters
@@ -300,7 +300,7 @@ class Reconciler:
             await self._without_finalizer(obj)
             return Done()
 
-        report = self.spec.report(state, decision)
+        report = self._with_outdated_crd(key, self.spec.report(state, decision))
         patch, stored = await self._write_status(obj, report)
         self._record_events(
             obj, (*report.events, *self._outdated(patch, stored)), changed=bool(patch) or writes.count > 0
@@ -413,6 +413,14 @@ class Reconciler:
         crd = f"{self.spec.kind.plural}.{self.spec.kind.group}"
         text = f"the API server dropped {lost}: CRD {crd} is older than the operator. Apply the CRDs of this version"
         return (Event("Warning", OUTDATED, text),)
+
+    def _with_outdated_crd(self, key: Key, report: Report) -> Report:
+        """Repeat the previous reconcile's warning in an unmet Ready, because a dropped field may be what it awaits."""
+        _, events = self._reported.get(key, ("", ()))
+        for event in events:
+            if event.reason == OUTDATED:
+                return replace(report, conditions=with_further_cause(report.conditions, event.message))
+        return report
 
     def _record_events(self, obj: JsonObject, events: tuple[Event, ...], *, changed: bool) -> None:
         ref = ref_of(obj)

@@ -48,6 +48,19 @@ def desired_status(
     return status
 
 
+def with_further_cause(desired: Sequence[Condition], cause: str) -> tuple[Condition, ...]:
+    """Add a cause to an unmet Ready, and to the condition that Ready names, which our commands show instead."""
+    ready = conditions.find(desired, "Ready")
+    if ready is None or ready.is_true:
+        return tuple(desired)
+
+    shown = (ready, conditions.first_cause(ready, desired))
+    suffix = f". Also, {cause}"
+    return tuple(  # a report may repeat a stored condition, which already has the suffix
+        replace(item, message=item.message.removesuffix(suffix) + suffix) if item in shown else item for item in desired
+    )
+
+
 def _with_advice(desired: Sequence[Condition], held: HeldChange | None) -> Sequence[Condition]:
     """Append the advice about a held change to the Ready message.
 
