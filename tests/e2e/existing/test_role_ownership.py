@@ -73,9 +73,10 @@ class Site(CloudCommands):
         clouds = {CLOUD: {"auth": {"auth_url": self.cloud.url, **auth}}}
         self.cloud.clouds_yaml.write_text(yaml.safe_dump({"clouds": clouds}))
 
-    def write_manifests(self, folder):
+    def write_manifests(self, folder, status=0):
         options = f"--os-cloud {CLOUD} --keystone cloud --current {self.cloud.etc} --current {self.cloud.apache}"
-        return self.moorage(f"keystone audit {options} --out {folder} --fail-on never", stderr=subprocess.STDOUT)
+        command = f"keystone audit {options} --out {folder} --fail-on never"
+        return self.moorage(command, status=status, stderr=subprocess.STDOUT)
 
     def import_backends(self, *domains):
         self.write_manifests("manifests")
@@ -264,7 +265,7 @@ def test_domain_scoped_token_is_not_clean(site, release):
     site.grant("project/p0")
     site.use_credential(username="u0", password="u0-password", user_domain_name="corp", domain_name="corp")
 
-    assert "not imported: the groups' roles" in site.write_manifests("scoped")
+    assert "not imported: the groups' roles" in site.write_manifests("scoped", status=3)
     assert "roleOwnership" not in (site.folder / "scoped/corp.yaml").read_text()
 
     if release == 25:
