@@ -138,7 +138,7 @@ def _tools(folder: Path, count: int) -> Iterator[tuple[_Tool, _Tool]]:
     ours, theirs = ([f"{prefix}-{number}" for number in range(count)] for prefix in ("ours", "peer"))
 
     with (
-        corp(folder / "directory", more_ldif=_groups_ldif([*ours, *theirs])) as directory,
+        corp(folder / "directory", users=2 * count, more_ldif=_groups_ldif([*ours, *theirs])) as directory,
         existing_cloud(folder / "cloud", domain_configurations_from_database=True) as cloud,
         services(folder / "apis", folder / "plugins", cloud.url) as apis,
     ):
@@ -153,11 +153,14 @@ def _tools(folder: Path, count: int) -> Iterator[tuple[_Tool, _Tool]]:
 
 
 def _groups_ldif(teams: list[str]) -> str:
+    """Give each team a member of its own, because OpenLDAP lists at most 500 of a user's groups."""
     entries = [f"dn: ou=groups,{CORP}\nobjectClass: organizationalUnit\nou: groups\n"]
-    for group in (f"{team}-{role}" for team in teams for role in ROLES):
-        entries.append(
-            f"dn: cn={group},ou=groups,{CORP}\nobjectClass: groupOfNames\ncn: {group}\nmember: uid=u0,ou=people,{CORP}\n"
-        )
+    for number, team in enumerate(teams):
+        member = f"uid=u{number},ou=people,{CORP}"
+        for group in (f"{team}-{role}" for role in ROLES):
+            entries.append(
+                f"dn: cn={group},ou=groups,{CORP}\nobjectClass: groupOfNames\ncn: {group}\nmember: {member}\n"
+            )
     return "\n".join(entries)
 
 

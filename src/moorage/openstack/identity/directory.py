@@ -42,6 +42,10 @@ def public_user_id(domain_id: str, local_id: str) -> str:
     return sha256(f"{domain_id}user{local_id}".encode()).hexdigest()
 
 
+def public_group_id(domain_id: str, local_id: str) -> str:
+    return sha256(f"{domain_id}group{local_id}".encode()).hexdigest()
+
+
 def is_mapped_id(id: str) -> bool:
     """Whether Keystone derived this user or group ID from one outside its database."""
     return _MAPPED_ID.fullmatch(id) is not None
