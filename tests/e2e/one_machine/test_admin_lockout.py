@@ -1,5 +1,6 @@
 """The operator reports a refused login of the administrator, and does not lock the account."""
 
+import re
 from asyncio import to_thread
 
 import pytest
@@ -7,6 +8,7 @@ import requests
 from tests.e2e import example
 from tests.e2e.cloud import BACKEND, KEYSTONE, cloud, holds
 
+from moorage.core.edits import held_change_of
 from moorage.core.health import health_of
 from moorage.core.meta import text_at
 from moorage.core.reconcile_request import RECONCILE_AT
@@ -26,6 +28,15 @@ async def change_password(api, password):
     user_id = (await api.administrator()).body["user"]["id"]
     body = {"user": {"original_password": example.ADMIN_PASSWORD, "password": password}}
     assert (await to_thread(requests.post, f"{await api.url()}/users/{user_id}/password", json=body)).ok
+
+
+async def set_auth(api, options):
+    await api.client.patch(KEYSTONE, api.key("keystone"), {"spec": {"extraConfig": {"auth": options}}})
+
+
+async def verdicts_become(api, verdict):
+    for resource, name in ((KEYSTONE, "keystone"), (BACKEND, example.BACKEND)):
+        await api.until(resource, name, lambda obj: health_of(obj).verdict == verdict, limit=180)
 
 
 async def test_administrator_logs_in_after_restarts_and_a_new_bootstrap(moorage_up):
@@ -56,7 +67,7 @@ async def test_administrator_logs_in_after_restarts_and_a_new_bootstrap(moorage_
         assert (await api.login("admin", "replacement", domain="Default")).status == 201
 
 
-async def test_keystone_without_password_logins_fails_until_the_edit_is_reverted(moorage_up):
+async def test_keystone_without_password_logins_fails_until_they_are_enabled_again(moorage_up):
     documents = example.manifests(moorage_up.directory)
     options = example.QUICK["extraConfig"] | {"security_compliance": {"lockout_failure_attempts": "3"}}
     example.of_kind(documents, "Keystone")["spec"] |= example.QUICK | {"extraConfig": options}
@@ -65,9 +76,14 @@ async def test_keystone_without_password_logins_fails_until_the_edit_is_reverted
         await api.apply(documents)
         await api.ready(example.BACKEND)
 
-        for auth, verdict, status in (({"methods": "external,token"}, "Failing", 401), (None, "Working", 201)):
-            await api.client.patch(KEYSTONE, api.key("keystone"), {"spec": {"extraConfig": {"auth": auth}}})
-            for resource, name in ((KEYSTONE, "keystone"), (BACKEND, example.BACKEND)):
-                await api.until(resource, name, lambda obj, wanted=verdict: health_of(obj).verdict == wanted, limit=180)
+        await set_auth(api, {"methods": "external,token"})
+        await verdicts_become(api, "Failing")
+        assert (await api.login("admin", example.ADMIN_PASSWORD, domain="Default")).status == 401
 
-            assert (await api.login("admin", example.ADMIN_PASSWORD, domain="Default")).status == status
+        await set_auth(api, None)  # an omission enables no login method
+        held = held_change_of(await api.until(KEYSTONE, "keystone", held_change_of))
+        assert held.fields == ("spec.extraConfig[auth][methods]",)
+
+        await set_auth(api, {"methods": re.search(r'methods: "(.+?)"', held.message)[1]})
+        await verdicts_become(api, "Working")
+        assert (await api.login("admin", example.ADMIN_PASSWORD, domain="Default")).status == 201
