@@ -73,11 +73,11 @@ async def verdicts_become(api, wanted, backend="nfs-a"):
         await api.until(resource, name, agrees, 260)  # two probe intervals
 
 
-def example_documents(members):
+def example_documents(members, examples=EXAMPLES):
     """The example with the members' addresses. Without Galera's members, it lacks their proxy."""
     has_galera = any(isinstance(member, clusters.Galera) for member in members)
     files = [
-        file for file in sorted((EXAMPLES / "production").glob("*.yaml")) if has_galera or "haproxy" not in file.name
+        file for file in sorted((examples / "production").glob("*.yaml")) if has_galera or "haproxy" not in file.name
     ]
     text = clusters.with_addresses("---\n".join(file.read_text() for file in files), members)
     assert "example.com" not in text
@@ -87,8 +87,8 @@ def example_documents(members):
     return documents
 
 
-async def _deploy(site, token_cache):
-    documents = example_documents(site.members)
+async def _deploy(site, token_cache, examples):
+    documents = example_documents(site.members, examples)
     if token_cache:
         cache = of_kind(documents, "Keystone")["spec"]["cache"]
         of_kind(documents, "Cinder")["spec"] |= {"cache": cache, "extraConfig": {}}
@@ -107,7 +107,7 @@ async def _deploy(site, token_cache):
 
 
 @contextlib.contextmanager
-def production_site(folder, broker_suite=clusters.DEBIAN_13, *, token_cache=False):
+def production_site(folder, broker_suite=clusters.DEBIAN_13, *, token_cache=False, examples=EXAMPLES):
     """With `token_cache`, Cinder uses the memcached servers too."""
     authority = Authority()
     export = folder / "export"
@@ -121,5 +121,5 @@ def production_site(folder, broker_suite=clusters.DEBIAN_13, *, token_cache=Fals
         machine(folder, "--nfs-mount", f"localhost:/a={export}") as up,
     ):
         site = Site(up, authority, databases, brokers, caches)
-        asyncio.run(_deploy(site, token_cache))
+        asyncio.run(_deploy(site, token_cache, examples))
         yield site

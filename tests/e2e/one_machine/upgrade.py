@@ -1,0 +1,45 @@
+"""Upgrade a machine from an earlier release, and go back, as the upgrade guide says."""
+
+import subprocess
+import sys
+
+from tests.e2e.cinder.deployment import release_in
+
+
+class Upgrade:
+    """Until `forward` is called, every `moorage` process of the test runs the earlier release."""
+
+    def __init__(self, folder, monkeypatch, version):
+        release = release_in(folder, version)
+        self.examples = release / "examples"
+        self._source = str(release / "src")
+        self._backup = folder / "before-upgrade.tar.gz"
+        self._monkeypatch = monkeypatch
+
+        monkeypatch.setenv("PYTHONPATH", self._source)
+
+    def forward(self, machine):
+        assert machine.stop() == 0
+        _moorage(machine, "backup", self._backup)
+
+        self._monkeypatch.delenv("PYTHONPATH")
+        _start(machine)
+
+    def back(self, machine):
+        assert machine.stop() == 0
+        machine.data.rename(machine.data.with_suffix(".upgraded"))
+
+        self._monkeypatch.setenv("PYTHONPATH", self._source)
+        _moorage(machine, "restore", self._backup)
+        _start(machine)
+
+
+def _start(machine):
+    machine.start()
+    _moorage(machine, "up", "--detach")  # waits until the earlier resources work again
+
+
+def _moorage(machine, *words):
+    command = [sys.executable, "-m", "moorage.cli", *map(str, words), f"--data={machine.data}"]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
