@@ -265,7 +265,7 @@ def test_domain_scoped_token_is_not_clean(site, release):
     site.grant("project/p0")
     site.use_credential(username="u0", password="u0-password", user_domain_name="corp", domain_name="corp")
 
-    assert "not imported: the groups' roles" in site.write_manifests("scoped", status=3)
+    assert "not imported: the groups' roles" in site.write_manifests("scoped", status=2)
     assert "roleOwnership" not in (site.folder / "scoped/corp.yaml").read_text()
 
     if release == 25:
