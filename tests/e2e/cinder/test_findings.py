@@ -5,6 +5,7 @@ import subprocess
 import sys
 
 import pytest
+from tests.docs.newcomer import Newcomer
 from tests.e2e.cinder.deployment import BACKEND, CINDER, deployed, session
 from tests.e2e.cinder.volume_data import Volumes
 from tests.e2e.cloud import condition, holds
@@ -119,6 +120,31 @@ async def test_adopted_volumes_are_named_and_moved_with_their_data(volumes, api,
         assert volumes.digest(f"copy-{name}") == digest
 
     await reports(api, CINDER, "cinder")
+
+
+async def test_commands_of_the_adoption_guide(volumes, api, sql, tmp_path):
+    page = "docs/guides/cinder-existing-database.md"
+    digest = volumes.create("adopted", "fast")
+    sql(f"""
+        INSERT INTO services (host, `binary`, topic, uuid, report_count, deleted, disabled, frozen, updated_at,
+            rpc_current_version, object_current_version)
+        SELECT IF(host = 'cinder@fast', '{OLD}', 'controller-1'), `binary`, topic, CONCAT('guide-', `binary`), 1, 0, 0,
+            0, '2020-01-01', rpc_current_version, object_current_version
+        FROM services WHERE deleted = 0 AND (host = 'cinder@fast' OR `binary` = 'cinder-scheduler');
+        UPDATE volumes SET host = '{OLD}#rbd-1', service_uuid = 'guide-cinder-volume' WHERE display_name = 'adopted';
+    """)
+    assert OLD in await reports(api, CINDER, "cinder", "volumes-stranded")
+
+    reader = Newcomer(tmp_path, {"backend rbd-1": "backend fast", "Backend rbd-1": "Backend fast"})
+    reader.answers["move-volumes"] = "--yes"
+    reader.run(f"export KUBECONFIG={volumes.deployment.kubeconfig}")
+    reader.run("moorage keystone credentials --out clouds.yaml\nexport OS_CLOUD=moorage")
+    reader.do(page, "3. Move the volumes", "4. Remove the other old services")
+
+    assert sql("SELECT COUNT(*) FROM services WHERE uuid LIKE 'guide-%' AND deleted = 0") == "0"
+    volumes.deployment.openstack("volume", "create", "--source", "adopted", "copy-adopted")
+    volumes.deployment.openstack.wait("volume", "show", "copy-adopted", limit=LIMIT)
+    assert volumes.digest("copy-adopted") == digest
 
 
 async def test_purge_keeps_a_removed_service_that_volumes_refer_to(volumes, api, sql, moorage):
