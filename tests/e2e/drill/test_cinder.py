@@ -39,6 +39,9 @@ def test_bootstrap_gives_a_new_service_password_to_keystone(site):
 def lockout_policy(site):
     def declare(options):
         site.patch(KEYSTONE, "keystone", {"spec": {"extraConfig": {"security_compliance": options}}})
+        if options is None:  # an omission lifts no restriction unless it is forced
+            poll(lambda: "heldChange" in status_of(site, "Keystone", "keystone"), what="the hold", limit=60)
+            site.machine.run("force-rollout", "Keystone", "keystone", "-n", site.namespace)
         for kind in ("Keystone", "Cinder"):
             site.machine.run("wait", kind, kind.lower(), "-n", site.namespace, "--timeout", "300s")
 
