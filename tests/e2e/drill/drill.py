@@ -43,6 +43,7 @@ class Row:
         rotation: returns two functions, which give one new value to the outside part and to the resource.
         watched: the kind and name of the resource whose verdict shows the outage, if that is another one.
         detection: seconds that the service's own timeouts and caches add before users or probes notice.
+        needs_force: a new value that works is held too, because it decides who the users are.
         in_ci: the exercises that CI runs too.
     """
 
@@ -54,6 +55,7 @@ class Row:
     rotation: Callable | str
     watched: tuple[str, str] | None = None
     detection: float = 0
+    needs_force: bool = False
     in_ci: tuple[str, ...] = ()
 
 
@@ -125,6 +127,11 @@ def rotate_declared_first(site, row):
 
 def _until_rotated(site, row):
     """The old value no longer works, so restarted pods that serve users have the new one."""
+    if row.needs_force:
+        _until(site, row.kind, row.name, lambda status: row.field in status.get("heldChange", {}).get("fields", ()))
+        assert not site.users_succeed()
+        site.machine.run("force-rollout", row.kind, row.name, "-n", site.namespace)
+
     poll(site.users_succeed, what="users succeed with the new value", limit=_ROLLOUT, interval=1)
     _until_working(site, row)
 

@@ -292,7 +292,7 @@ ROWS = (
     ),
     row(BETA, "spec.oidc.clientID", outage=partial(changed_client, enabled=False), rotation=new_client_id),
     row(BETA, "spec.oidc.providerMetadataURL", typo=wrong_metadata_url),
-    row(BETA, "spec.oidc.issuer", outage=lambda site: site.provider.down(), rotation=new_issuer),
+    row(BETA, "spec.oidc.issuer", outage=lambda site: site.provider.down(), rotation=new_issuer, needs_force=True),
     row(
         BETA,
         "spec.oidc.caBundleSecretRef",
