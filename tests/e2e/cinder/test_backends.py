@@ -444,7 +444,7 @@ async def test_a_database_of_an_older_release_is_not_migrated_without_consent(ap
         await api.client.delete(resources.JOBS, api.key("second-db-check"), propagation="Background")
         if sql("SELECT id FROM volumes WHERE deleted = 0 AND host <> ''"):  # those of the first Cinder need consent
             held = await api.until(
-                CINDER, "second", lambda obj: "it: no backend" in condition(obj, "DatabaseReady")[2], 120
+                CINDER, "second", lambda obj: "because no backend" in condition(obj, "DatabaseReady")[2], 120
             )
             consent = {CONSENT: condition(held, "DatabaseReady")[2].split('"')[-2]}
             await api.client.patch(CINDER, api.key("second"), {"metadata": {"annotations": consent}})
