@@ -129,6 +129,7 @@ class CinderSite(Site):
 
         if resource == BACKUP_BACKEND:
             for other in (await api.client.list(resource, api.namespace)).items:
+                await _delete_backups(api)  # the next target is held while any would stay behind
                 await api.client.delete(resource, key_of(other))
 
         spec = {"type": "NFS", "nfs": {"server": NFS_SERVER, "path": f"/{name}"}}
@@ -181,6 +182,17 @@ def _is_up(backend):
 
 def _is_ready(pod):
     return any((item["type"], item["status"]) == ("Ready", "True") for item in pod["status"].get("conditions", ()))
+
+
+async def _delete_backups(api):
+    call = await volume_api(api, (await log_in_as_admin(await api.url())).token)
+
+    async def are_gone():
+        return not (await call("GET", "/backups"))["backups"]
+
+    for backup in (await call("GET", "/backups"))["backups"]:
+        await call("POST", f"/backups/{backup['id']}/action", {"os-force_delete": {}})
+    await eventually(are_gone)
 
 
 async def _back_up(call, volume):
