@@ -52,4 +52,4 @@ async def behind_facade(api, folder, **delegation):
         try:
             yield service, *logins
         finally:
-            await roll_out(api, extraConfig={"keystone_authtoken": None})
+            await roll_out(api, extraConfig={"keystone_authtoken": {"auth_url": None, "token_cache_time": "300"}})
