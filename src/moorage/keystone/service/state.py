@@ -39,6 +39,8 @@ class KeystoneState:
         pod_failures: messages by Job name, or under `SERVING` for the API pods.
         database_findings: what starting on the declared database would overwrite, as its check reported.
         pods: the pods that have not finished, including those of Jobs. Listed only while a rule needs them.
+        rolling_out: the Deployments that had not rolled out when `pods` was listed. Even if one finishes during this
+            reconcile, the list may still show its old pods as not terminating.
         unavailable: why an optional API that a feature needs cannot be used.
     """
 
@@ -57,6 +59,7 @@ class KeystoneState:
     trial_results: Mapping[str, Results] = field(default_factory=dict)
     database_findings: Findings | None = None
     pods: tuple[JsonObject, ...] = field(default=(), repr=False)
+    rolling_out: frozenset[str] = frozenset()
     features: Mapping[FeatureStep, Feature] = field(default_factory=dict, repr=False)
     unavailable: Mapping[ResourceType, str] = field(default_factory=dict)
     checks: tuple[Check, ...] = ()

@@ -34,7 +34,7 @@ def resume(state: KeystoneState) -> Satisfied | Plan | Waiting:
         return NOT_APPLICABLE
 
     saml = state.child(DEPLOYMENT, state.name + SAML_SUFFIX)
-    if old_pods.draining(state) or (saml is not None and not rolled_out(saml)):
+    if state.rolling_out or old_pods.draining(state) or (saml is not None and not rolled_out(saml)):
         return Waiting("WaitingForDeployment", "the cache is paused until the previous pods have stopped", after=2)
     return Plan("CachePause", (Remove(CONFIG_MAP, state.cache_pause),))
 

@@ -22,7 +22,10 @@ from .network import Serving, network_policy
 
 
 def draining(state: KeystoneState) -> bool:
-    """Whether a pod is within its termination grace period. One that is stuck on a lost node does not count."""
+    """Whether a pod may be within its termination grace period. One that is stuck on a lost node does not count."""
+    if state.name in state.rolling_out:
+        return True
+
     deadlines = (cron.moment(pod["metadata"].get("deletionTimestamp")) for pod in state.pods)
     return any(deadline is not None and deadline > state.now for deadline in deadlines)
 

@@ -66,8 +66,9 @@ def contract_waits_for(state: KeystoneState) -> str:
     A Deployment's status omits terminating pods, which still serve requests, so the pods are checked too.
     """
     for live in filter(None, (owned(state, DEPLOYMENT), owned(state, DEPLOYMENT, SAML_SUFFIX))):
-        if not (_is_declared(state, live["spec"]["template"]) and rolled_out(live)):
-            return f'Deployment "{live["metadata"]["name"]}" has rolled out'
+        name = live["metadata"]["name"]
+        if name in state.rolling_out or not (_is_declared(state, live["spec"]["template"]) and rolled_out(live)):
+            return f'Deployment "{name}" has rolled out'
     cron_job = owned(state, CRON_JOB, "-trust-flush")
     if cron_job and not _is_declared(state, cron_job["spec"]["jobTemplate"]["spec"]["template"]):
         return f'CronJob "{cron_job["metadata"]["name"]}" is updated'
