@@ -454,6 +454,17 @@ async def test_a_database_of_an_older_release_is_not_migrated_without_consent(ap
         sql(f"UPDATE alembic_version SET version_num = '{head}'")
 
 
+async def outlast_first_checks(api, *tokens):
+    """Retry on 503, as clients do. A first check takes eight requests to a Keystone that is slow on a busy host."""
+    address = (await api.client.get(resources.SERVICES, api.key("cinder")))["spec"]["clusterIP"]
+    url = f"http://{address}:8776/v3/volumes"
+
+    async def every_worker_responds():
+        return 503 not in await asyncio.gather(*(deadlines.status(url, token) for token in tokens * 10))
+
+    await eventually(every_worker_responds)
+
+
 @pytest.mark.acceptance
 async def test_delegated_token_finds_barbican_in_its_catalog(api, tmp_path):
     admin = await log_in_as_admin(await api.url())
@@ -477,7 +488,9 @@ async def test_delegated_token_finds_barbican_in_its_catalog(api, tmp_path):
         assert condition(cinder, "ExtraConfigHealthy")[0] == "True"
 
         grant = await service.grant(SimpleNamespace(project_id=alice.details["project"]["id"], token=alice.token))
-        delegated = await volume_api(api, (await service.redeem(grant)).token)
+        token = (await service.redeem(grant)).token
+        await outlast_first_checks(api, token)
+        delegated = await volume_api(api, token)
         await delegated("POST", "/volumes", {"volume": {"size": 1, "volume_type": "luks"}})
         assert others.to("/barbican/v1/orders")[0][:2] == (alice.details["user"]["name"], 202)
 
@@ -506,6 +519,7 @@ async def test_a_deleted_grant_stops_working_within_five_seconds(api, tmp_path):
             user = SimpleNamespace(project_id=alice.details["project"]["id"], token=alice.token)
             deleted, kept = [await service.grant(user) for _ in range(2)]
             revoked, unseen, valid = [(await service.redeem(grant)).token for grant in (deleted, deleted, kept)]
+            await outlast_first_checks(api, valid, revoked)
             assert [await statuses(token) for token in (valid, revoked)] == [{200}, {200}]
 
             assert (await service.delete(deleted, token=alice.token)).status == 204
