@@ -19,7 +19,7 @@ from tests.e2e.cinder.deployment import BACKEND, CINDER, NFS_SERVER, PASSWORD, d
 from tests.e2e.cinder.facade import behind_facade, delegation_service, roll_out
 from tests.e2e.cinder.repairs import Site, check
 from tests.e2e.cinder.stand_ins import IMAGE, IMAGE_DATA, stand_ins
-from tests.e2e.cinder.volume_api import reaches, volume_api
+from tests.e2e.cinder.volume_api import eventually, reaches, volume_api
 from tests.e2e.cinder.volume_data import Volumes
 from tests.e2e.cinder.volume_types import ANY_STATUS, Team, backend_of
 from tests.e2e.cloud import condition, holds

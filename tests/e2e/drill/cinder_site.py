@@ -188,10 +188,12 @@ async def _delete_backups(api):
     call = await volume_api(api, (await log_in_as_admin(await api.url())).token)
 
     async def are_gone():
-        return not (await call("GET", "/backups"))["backups"]
+        backups = (await call("GET", "/backups/detail"))["backups"]
+        for backup in backups:
+            if backup["status"] in ("available", "error"):
+                await call("DELETE", f"/backups/{backup['id']}")
+        return not backups
 
-    for backup in (await call("GET", "/backups"))["backups"]:
-        await call("POST", f"/backups/{backup['id']}/action", {"os-force_delete": {}})
     await eventually(are_gone)
 
 
