@@ -133,7 +133,7 @@ async def test_commands_of_the_adoption_guide(volumes, api, sql, tmp_path):
         FROM services WHERE deleted = 0 AND (host = 'cinder@fast' OR `binary` = 'cinder-scheduler');
         UPDATE volumes SET host = '{OLD}#rbd-1', service_uuid = 'guide-cinder-volume' WHERE display_name = 'adopted';
     """)
-    assert OLD in await reports(api, CINDER, "cinder", "volumes-stranded")
+    assert OLD in await reports(api, CINDER, "cinder", "volumes-stranded", "service-dead")
 
     reader = Newcomer(tmp_path, {"backend rbd-1": "backend fast", "Backend rbd-1": "Backend fast"})
     reader.answers["move-volumes"] = "--yes"
