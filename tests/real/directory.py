@@ -93,7 +93,9 @@ def slapd(
 
 
 @contextmanager
-def corp(folder: Path, *, users: int = 3, more_ldif: str = "", ca_name: str = Authority.name) -> Iterator[Directory]:
+def corp(
+    folder: Path, *, users: int = 3, more_ldif: str = "", ca_name: str = Authority.name, settings: str = ""
+) -> Iterator[Directory]:
     """A directory under CORP with `users` users u0, u1, ... in ou=people and none in ou=empty.
 
     Each password is `<uid>-password`.
@@ -101,7 +103,7 @@ def corp(folder: Path, *, users: int = 3, more_ldif: str = "", ca_name: str = Au
     folder.mkdir(parents=True, exist_ok=True)
     tree = folder / "tree.ldif"
     tree.write_text(f"{_people(users)}\n{more_ldif}")
-    with slapd(folder, tree, CORP, ca_name=ca_name) as directory:
+    with slapd(folder, tree, CORP, ca_name=ca_name, settings=settings) as directory:
         yield directory
 
 

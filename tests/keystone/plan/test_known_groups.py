@@ -1,5 +1,7 @@
 """A real directory confirms the recorded IDs of many groups, so that Keystone looks up only some of them."""
 
+from dataclasses import replace
+
 import pytest
 from ldap3 import MODIFY_REPLACE
 from tests.keystone.external.stub_cloud import BIND_PASSWORD
@@ -7,6 +9,9 @@ from tests.keystone.plan.clouds import prerequisites, with_roles
 from tests.real.directory import CORP, CORP_READER, corp
 
 from moorage.apiserver.patch import merge_patch
+from moorage.core.secret import SecretText
+from moorage.keystone.backend.clients.ldap import known_groups
+from moorage.keystone.backend.clients.ldap.connection import bound
 from moorage.keystone.backend.clients.ldap.known_groups import NAMES_PER_SEARCH
 from moorage.keystone.backend.reconcile.ldap.caches import RECHECKS_PER_RECONCILE
 
@@ -24,10 +29,15 @@ def attributes(id, name):
 class Site:
     """The stub Keystone finds the same groups as the directory has. A group's ID is its `cn`, and its name its `ou`."""
 
-    def __init__(self, env, directory, connection):
+    def __init__(self, env, directory, connection, domain_config):
         self.env = env
         self.directory = directory
         self.connection = connection
+        self.domain_config = domain_config
+
+        if domain_config == "Files":
+            env.cloud.from_database = False
+            env.cloud.files["corp"] = {"url": directory.url, "password": BIND_PASSWORD, "user_tree_dn": CORP}
 
         connection.modify(CORP_READER, {"userPassword": [(MODIFY_REPLACE, [BIND_PASSWORD])]})
         for name in NAMES:
@@ -42,7 +52,7 @@ class Site:
         del self.env.cloud.directory_groups[id]
 
     def manifests(self, **other_roles):
-        keystone, bind, _ = prerequisites(self.env.auth_url)
+        keystone, bind, _ = prerequisites(self.env.auth_url, self.domain_config)
         bind["stringData"]["username"] = CORP_READER
         ldap = {
             "url": self.directory.url,
@@ -63,9 +73,15 @@ class Site:
 
 
 @pytest.fixture
-async def site(env, tmp_path):
-    with corp(tmp_path / "directory") as directory, directory.connection() as connection:
-        site = Site(env, directory, connection)
+def domain_config():
+    return "API"
+
+
+@pytest.fixture
+async def site(env, tmp_path, domain_config):
+    size_limit = f"sizelimit {NAMES_PER_SEARCH}\n"
+    with corp(tmp_path / "directory", settings=size_limit) as directory, directory.connection() as connection:
+        site = Site(env, directory, connection, domain_config)
         await env.apply(site.manifests())
         assert len(env.cloud.federated.grants) == len(NAMES)
         yield site
@@ -96,3 +112,38 @@ async def test_only_keystones_lookup_leads_to_a_grant(site):
     report = await site.plan(**{LAST: "reader"})
 
     assert [change for change in report.changes if change.write.method == "PUT"] == []
+
+
+async def test_namesake_beyond_the_size_limit_is_found(site):
+    site.add("namesake", NAMES[RECHECKS_PER_RECONCILE].upper())
+
+    assert [item.reason for item in (await site.plan()).obstacles] == ["GroupAmbiguous"]
+
+
+async def test_keystone_looks_up_every_group_if_it_may_follow_a_referral(site):
+    other_tree = f"{site.directory.url}/ou=people,{CORP}"
+    referral = {"objectClass": ["referral", "extensibleObject"], "ou": "branch", "ref": other_tree}
+    site.connection.add(f"ou=branch,{TREE}", attributes=referral)
+
+    await site.plan()
+
+    assert site.lookups >= len(NAMES)
+
+
+async def test_keystone_looks_up_every_group_if_the_bind_fails(site, monkeypatch):
+    def with_outdated_password(target, url):
+        return bound(replace(target, password=SecretText("outdated")), url)
+
+    monkeypatch.setattr(known_groups, "bound", with_outdated_password)
+
+    report = await site.plan()
+
+    assert (report.changes, report.obstacles) == ([], [])
+    assert site.lookups >= len(NAMES)
+
+
+@pytest.mark.parametrize("domain_config", ["Files"])
+async def test_keystone_looks_up_every_group_if_it_has_its_own_files(site):
+    await site.plan()
+
+    assert site.lookups >= len(NAMES)
