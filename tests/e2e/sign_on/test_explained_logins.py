@@ -116,12 +116,17 @@ def site(tmp_path_factory):
         ({"groups": ["staff", GROUP]}, None),
         ({"groups": None}, "ClaimMissing"),
         ({"groups": ["staff"]}, "NoGroup"),
-        ({"groups": [GROUP], "named": False}, "ClaimMissing"),
         *(({"groups": [name]}, None) for name in ODD_GROUPS),
     ],
 )
 def test_reason_matches_the_login(site, backend, person, reason):
     assert site.judge(backend, site.add_person(backend, **person)) == reason
+
+
+@pytest.mark.parametrize(("backend", "reason"), [(ACME, "ClaimMissing"), (CORP, None)])
+def test_reason_matches_the_login_of_a_person_without_a_name(site, backend, reason):
+    """A missing SAML attribute arrives empty, so Keystone names the user by their ID."""
+    assert site.judge(backend, site.add_person(backend, [GROUP], named=False)) == reason
 
 
 def test_audit_trusts_the_sidecar(site):
