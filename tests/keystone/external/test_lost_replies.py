@@ -121,8 +121,6 @@ SCENARIOS = [
     further("provider-rename-revert", Scenario(attach_provider, rename, rename_back)),
     further("provider-adopt-delete", Scenario(nothing, adopt("OIDC"), delete)),
     further("provider-restore", Scenario(adopt_and_narrow("OIDC"), delete, nothing)),
-    further("retained-provider-attach-delete", Scenario(nothing, attach_retained_provider, delete)),
-    further("retained-provider-rename-delete", Scenario(attach_retained_provider, rename, delete)),
     further("directory-attach-role", Scenario(nothing, attach_directory, replace_role)),
     further("directory-attach-filter", Scenario(nothing, attach_directory, add_filter)),
     further("directory-roles-revert", Scenario(attach_directory, add_roles, restore_role)),
@@ -145,6 +143,32 @@ async def test_lost_reply_changes_no_outcome(tmp_path, scenario, required_writes
     for lost, write in enumerate(writes):
         _, state = await run(tmp_path / str(lost), scenario, lost)
         assert state == expected, f"after losing the reply to write {lost}, {write}"
+
+
+@pytest.mark.acceptance
+@pytest.mark.parametrize(
+    ("scenario", "had_users"),
+    [
+        pytest.param(Scenario(nothing, attach_retained_provider, delete), False, id="attach"),
+        pytest.param(Scenario(attach_retained_provider, rename, delete), True, id="rename"),
+    ],
+)
+async def test_lost_reply_leaves_only_whole_and_disabled_providers(tmp_path, scenario, had_users):
+    """A retained provider keeps its users, so which ones remain depends on how far the backend got."""
+    writes, expected = await run(tmp_path / "undisturbed", scenario)
+    assert len(expected["providers"]) == 1
+
+    for lost, write in enumerate(writes):
+        _, state = await run(tmp_path / str(lost), scenario, lost)
+        providers = state["providers"]
+
+        assert (state["domains"], state["roles"], state["ready"]) == (expected["domains"], set(), None), write
+        assert providers or not had_users, write
+        assert state["protocols"] == {(name, "openid"): f"{name}-mapping" for name in providers}, write
+        assert set(state["mappings"]) == set(state["protocols"].values()), write
+        for is_enabled, remote_ids, _ in providers.values():
+            assert not is_enabled, write
+            assert all(id.startswith("moorage:none:") for id in remote_ids), write
 
 
 @pytest.mark.slow
