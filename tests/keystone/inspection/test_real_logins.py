@@ -189,8 +189,18 @@ def test_search_returns_only_the_sample(directory):
 
 async def test_review_lists_the_members_who_can_log_in(directory, cloud, attached, tmp_path):
     """The directory itself refuses the passwords of the locked and expired accounts, which Keystone cannot see."""
-    result = await asyncio.to_thread(review.report, tmp_path, login(cloud, "admin", SYSTEM), "--project", "demo")
-    listed = {row["person"]["name"] for row in result["rows"] if row["person"]["canLogIn"]}
-
     names = ("plain", "disabled", "branch", "comma", "prüfer", "nested", "ungrouped")
-    assert {name for name in names if name in listed} == {name for name in names if log_in(cloud, attached, name).ok}
+
+    def admitted():
+        return {name for name in names if log_in(cloud, attached, name).ok}
+
+    status = 0
+    if not isinstance(directory, Samba):  # Keystone cannot list a group that contains another, so only logins show
+        status = 3
+        admitted()
+
+    admin = login(cloud, "admin", SYSTEM)
+    result = await asyncio.to_thread(review.report, tmp_path, admin, "--project", "demo", status=status)
+
+    listed = {row["person"]["name"] for row in result["rows"] if row["person"]["canLogIn"]}
+    assert listed & set(names) == admitted()

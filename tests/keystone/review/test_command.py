@@ -57,6 +57,19 @@ def test_group_whose_members_keystone_cannot_list_is_a_gap(fake, tmp_path, bobs_
     assert report(tmp_path, fake.environment, status=status)["complete"] == (status == 0)
 
 
+def test_group_that_keystone_fails_to_list_shows_the_members_who_have_logged_in(fake, tmp_path):
+    del fake.assignments[1:]
+    fake.intercept = lambda request: error(404) if request.startswith(f"GET /groups/{GROUPS[0]}/users") else None
+    fake.objects |= {f"/users/u{number}": BOB | {"id": f"u{number}"} for number in range(60)}
+    fake.objects["/users/zoe"] = BOB | {"id": "zoe", "name": "zoe"}
+    fake.objects[f"/users/zoe/groups/{GROUPS[0]}"] = {"id": GROUPS[0]}
+
+    result = report(tmp_path, fake.environment, status=3)
+
+    assert named(result["rows"]) == {("zoe", "member", "web", "group")}
+    assert [gap["id"] for gap in result["notSeen"]] == ["truncated"]
+
+
 def test_narrowed_review_reads_no_other_group(fake, tmp_path):
     fake.objects["/projects/other"] = {"id": "other", "name": "other", "domain_id": "default"}
 

@@ -20,6 +20,7 @@ from .model import Filters, Source
 from .reading import Reading
 
 _SAMPLED_USERS: Final = 50
+_USERS_OF_UNLISTED_GROUPS: Final = 1000
 
 
 def read_holders(reading: Reading, facts: Facts, filters: Filters) -> None:
@@ -27,8 +28,8 @@ def read_holders(reading: Reading, facts: Facts, filters: Filters) -> None:
     with reading.of(Source.MAPPED_GROUP):
         _read_guests(reading, facts, filters)
     with reading.of(Source.GROUP):
-        _read_groups(reading, facts)
-        _check_empty_groups(reading, facts)
+        unlisted = _read_groups(reading, facts)
+        _read_empty_groups(reading, facts, unlisted)
 
     read_people(reading, facts, _actors(facts, "user"))
 
@@ -72,22 +73,37 @@ def admitted_assignments(facts: Facts, filters: Filters) -> list[JsonObject]:
     return [item for item in of_user if has_role(item["role"]["id"]) and has_scope(scope_in(item["scope"]))]
 
 
-def _read_groups(reading: Reading, facts: Facts) -> None:
+def _read_groups(reading: Reading, facts: Facts) -> set[str]:
+    """Return the directory groups that exist, but whose members Keystone cannot list."""
+    unlisted = set()
+
     def read(id: str) -> tuple[JsonObject, list[JsonObject]]:
         group = reading.find("group", id)
-        return group, reading.members(f"members of group {group['name']} ({id})", id) if group else []
+        try:
+            return group, reading.members(_members_of(group), id) if group else []
+        except NotFound as error:
+            if not (error.is_keystones and is_mapped_id(id)):
+                raise
+            unlisted.add(id)
+            return group, []
 
     for id, (group, users) in reading.each("group", sorted(_actors(facts, "group")), read).items():
         facts.groups[id] = group
         for user in users:
             facts.members[id].append(Member(user["id"]))
             facts.add_person(accounts.account_of(user))
+    return unlisted
 
 
-def _check_empty_groups(reading: Reading, facts: Facts) -> None:
-    """Record a gap for each directory group that lists no members, although a user who has logged in is one.
+def _members_of(group: JsonObject) -> str:
+    return f"members of group {group['name']} ({group['id']})"
 
-    Active Directory returns more than 1,500 members only in ranges, which Keystone does not read. Logins still work.
+
+def _read_empty_groups(reading: Reading, facts: Facts, unlisted: set[str]) -> None:
+    """Search the users who have logged in for members of the directory groups that list none, and record the gaps.
+
+    Active Directory returns more than 1,500 members only in ranges, which Keystone does not read. Keystone also fails
+    to list a group if one member has no user ID, as a nested group of FreeIPA. Logins work in both cases.
     """
     empty = {id: group for id, group in facts.groups.items() if group and is_mapped_id(id) and not facts.members[id]}
     if not empty:
@@ -99,14 +115,27 @@ def _check_empty_groups(reading: Reading, facts: Facts) -> None:
         return []
 
     records = reading.items("records of past logins", "/users")
+    domains_of_unlisted = {empty[id]["domain_id"] for id in empty.keys() & unlisted}
     sample = []
     for domain in sorted({group["domain_id"] for group in empty.values()}):
-        sample += [user["id"] for user in records if user["domain_id"] == domain][:_SAMPLED_USERS]
+        limit = _USERS_OF_UNLISTED_GROUPS if domain in domains_of_unlisted else _SAMPLED_USERS
+        sample += [user["id"] for user in records if user["domain_id"] == domain][:limit]
 
-    in_use = {group["id"] for groups in reading.each("user", sample, groups_of).values() for group in groups}
-    for id in sorted(empty.keys() & in_use):
-        why = "Keystone lists none, as for a large group of Active Directory; set group_ad_nesting for its domain"
-        reading.gaps.append(Gap("truncated", f"members of group {empty[id]['name']} ({id})", why))
+    found = set()
+    for user, groups in reading.each("user", sample, groups_of).items():
+        for id in empty.keys() & {group["id"] for group in groups}:
+            facts.members[id].append(Member(user))
+            found.add(user)
+    read_people(reading, facts, found)
+
+    for id, group in sorted(empty.items()):
+        if id in unlisted:
+            why = "Keystone cannot list a group with a nested group or a deleted user, so only past logins are shown"
+        elif facts.members[id]:
+            why = "Keystone lists none, as for a large group of Active Directory; set group_ad_nesting for its domain"
+        else:
+            continue
+        reading.gaps.append(Gap("truncated", _members_of(group), why))
 
 
 def _read_guests(reading: Reading, facts: Facts, filters: Filters) -> None:
