@@ -73,3 +73,13 @@
 - where: "kubectl/kubectl on a kind of its own/* explain barges"
   facet: output
   because: "records/kubernetes/README.md: descriptions of built-in fields (apiVersion, kind, metadata) are not part of the data"
+- where: "webhooks/configurations that are refused/*"
+  facet: "*message*"
+  real: "*Syntax error: mismatched input '<EOF>' expecting {*"
+  ours: "*Syntax error: mismatched input '<EOF>' expecting expression*"
+  because: "the CEL library words a syntax error differently; the field and the position are the same"
+- where: "cel/names that a rule may write and may not/*"
+  facet: "*message*"
+  real: "*1:12: reserved identifier: namespace*1:12: argument must be a simple name*"
+  ours: "*compilation failed: ERROR: <input>:1:12: argument must be a simple name*"
+  because: "the CEL library reports only one of the two errors at the same position"

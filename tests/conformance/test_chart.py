@@ -4,12 +4,10 @@ The chart is the `deploy` directory. Its CRDs, RBAC and webhooks are the files t
 cannot differ.
 """
 
-import contextlib
 import json
 import os
 import subprocess
 import sys
-import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -17,6 +15,7 @@ from typing import Any
 import pytest
 import yaml
 from tests.examples import EXAMPLES
+from tests.real.http_probe import probe
 from tests.real.kubectl import Kubectl, programs
 from tests.real.kubernetes import BIN, VERSION, Kubernetes, built, kubernetes, write_kubeconfig
 from tests.real.ports import free_port
@@ -393,9 +392,8 @@ def test_the_chart_renders_without_the_values_added_since_the_first_release():
 
 
 def is_ready(port):
-    with contextlib.suppress(OSError), urllib.request.urlopen(f"http://127.0.0.1:{port}/readyz", timeout=5):
-        return True
-    return False
+    status, _ = probe(f"http://127.0.0.1:{port}/readyz")
+    return status == 200
 
 
 @pytest.mark.acceptance
