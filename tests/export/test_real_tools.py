@@ -150,7 +150,8 @@ def test_openstack_helm_charts(tmp_path, checkout):
         "cinder-volume": "/etc/ceph/second.client.fast.keyring",
         "cinder-backup": "/etc/ceph/second.client.fast.keyring",
     }.items():
-        pod = objects["Deployment", name]["spec"]["template"]["spec"]
+        workload = objects.get(("Deployment", name)) or objects["StatefulSet", name]
+        pod = workload["spec"]["template"]["spec"]
         mounts = {mount["mountPath"]: mount for mount in pod["containers"][0]["volumeMounts"]}
         [volume] = (volume for volume in pod["volumes"] if volume["name"] == mounts[path]["name"])
         assert mounts[path]["subPath"] in objects["Secret", volume["secret"]["secretName"]]["data"]

@@ -20,6 +20,7 @@ import hashlib
 import http.client
 import json
 import shutil
+import socket
 import ssl
 import subprocess
 import tempfile
@@ -39,7 +40,7 @@ from tests.real.keystone import PASSWORD
 from tests.real.login import login_body
 from tests.real.mariadb import MariaDb
 from tests.real.ports import free_port
-from tests.real.process import Command, running
+from tests.real.process import Command, poll, running
 from tests.real.unprivileged import program
 
 from moorage.node.images.store import default_cache
@@ -234,6 +235,11 @@ class ExistingCloud:
     def stop(self) -> None:
         """Stop Keystone and Apache. MariaDB and memcached keep running."""
         self._servers.close()
+        poll(self._port_is_free, what="Apache's workers, which outlive its sandbox for a moment, have ended")
+
+    def _port_is_free(self) -> bool:
+        with socket.socket() as client:
+            return client.connect_ex(("127.0.0.1", self.port)) != 0
 
     def restart(self) -> None:
         self.stop()
