@@ -42,8 +42,8 @@ async def _apply(moorage_up: Machine) -> None:
     backend["domain"]["description"] = " ".join(SHELL_SNIPPETS)
     backend["ldap"]["users"]["filter"] = f"(!(description=$`;|& touch /tmp/{MARK}))"
     backend["extraOptions"] = {
-        "user_description_attribute": SHELL_SNIPPETS[0],
-        "group_desc_attribute": SHELL_SNIPPETS[1],
+        "user_attribute_ignore": SHELL_SNIPPETS[0],
+        "group_attribute_ignore": SHELL_SNIPPETS[1],
     }
     async with cloud(moorage_up.kubeconfig) as api:
         await api.apply(documents)
