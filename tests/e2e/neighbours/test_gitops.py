@@ -80,6 +80,11 @@ async def test_a_pruned_backend_keeps_its_volumes_and_returns(site):
             images = set(site.storage.images("volumes"))
 
         await asyncio.to_thread(site.commit, [item for item in working if item["kind"] != "CinderBackend"])
+        await api.held(BACKEND, "rbd-a", "NotEmpty")
+        async with running_load(api) as load:
+            assert await load.accepted_statuses() == {"available"}
+
+        await api.force(BACKEND, "rbd-a", "NotEmpty")
         await api.gone(BACKEND, "rbd-a")
         assert set(site.storage.images("volumes")) >= images != set()
 
