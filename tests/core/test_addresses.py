@@ -6,7 +6,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from moorage.core.addresses import UnusableNetwork, internal, parse_networks, port_refusal, refusal
+from moorage.core.addresses import UnusableNetwork, internal, parse_networks, refusal
+from moorage.core.web_ports import port_refusal
 
 EVERYTHING = "0.0.0.0/1,128.0.0.0/1,::/1,8000::/1"
 """The widest possible allowlist."""

@@ -3,14 +3,14 @@
 The ranges follow IANA's special-purpose registries (RFC 6890). See docs/adr/0016-fetching-metadata.md.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_network
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
-Address: TypeAlias = IPv4Address | IPv6Address
-Network: TypeAlias = IPv4Network | IPv6Network
+from .web_ports import port_refusal
+
+type Address = IPv4Address | IPv6Address
+type Network = IPv4Network | IPv6Network
 
 _NAT64: Final = IPv6Network("64:ff9b::/96")
 _LOOPBACK: Final[tuple[Network, ...]] = (IPv4Network("127.0.0.0/8"), IPv6Network("::1/128"))
@@ -49,16 +49,6 @@ _NEVER: Final[tuple[tuple[Network, str], ...]] = tuple(
         ("ff00::/8", "multicast"),
     )
 )
-_WEB: Final = (80, 443)
-_NOT_WEB: Final = frozenset(
-    {
-        1719, 1720, 1723, 2049, 2181, 2375, 2376, 2379, 2380, 3260, 3268, 3269, 3306, 3389, 4045, 4190, 4369, 5060,
-        5061, 5432, 5671, 5672, 5900, 6000, 6379, 6380, 6566, 6640, 6641, 6642, 6665, 6666, 6667, 6668, 6669, 6679,
-        6697, 6789, 9042, 9092, 9160, 9300, 10080, 10250, 10255, 10256, 10257, 10259, 11211, 15672, 16379, 16509, 25672,
-        26257, 26379, 27017, 27018, 27019, 61616,
-    }
-)  # fmt: skip
-"""Well-known ports of databases, caches, queues, file servers, hypervisors and cluster components."""
 
 
 class UnusableNetwork(ValueError):
@@ -110,12 +100,6 @@ def _within(inner: Network, outer: Iterable[Network]) -> bool:
     )
 
 
-def port_refusal(port: int) -> str:
-    """Return why a port is refused, or "". Below 1024, only 80 and 443 are allowed."""
-    refused = port not in _WEB and (port < 1024 or port in _NOT_WEB)
-    return f"port {port} is not a web server port" if refused else ""
-
-
 def refusal(address: str, port: int, allowed: Iterable[Network]) -> str:
     """Return why a connection is refused, or "". An IPv6 zone is ignored."""
     if why := port_refusal(port):
@@ -153,7 +137,7 @@ def _refusal(address: Address, allowed: tuple[Network, ...]) -> str:
     return ""
 
 
-Internal: TypeAlias = Literal["loopback", "private", "special"]
+type Internal = Literal["loopback", "private", "special"]
 
 
 def internal(host: str) -> tuple[Internal, str] | None:

@@ -22,9 +22,10 @@ import structlog
 from aiohttp.abc import AbstractResolver
 from yarl import URL
 
-from moorage.core.addresses import Network, own_network, port_refusal, refusal
+from moorage.core.addresses import Network, own_network, refusal
 from moorage.core.backoff import parse_retry_after
 from moorage.core.urls import without_user
+from moorage.core.web_ports import port_refusal
 
 from .connector import Connector
 from .resolver import SystemResolver

@@ -8,6 +8,6 @@ from types import ModuleType
 if not hasattr(datetime, "UTC"):
     datetime.UTC = datetime.timezone.utc  # noqa: UP017
 
-# The helpers use two small modules of Moorage, whose top-level package needs Python 3.14.
+# The helpers use a few small modules of Moorage, whose top-level package needs Python 3.14.
 sys.modules["moorage"] = ModuleType("moorage")
 sys.modules["moorage"].__path__ = [str(Path(__file__).parents[3] / "src/moorage")]

@@ -11,7 +11,7 @@ import socket
 from collections.abc import Iterator
 from pathlib import Path
 
-from moorage.core.addresses import port_refusal
+from moorage.core.web_ports import port_refusal
 
 _BLOCK = 500
 _BLOCK_STARTS = range(16000, 25000, _BLOCK)

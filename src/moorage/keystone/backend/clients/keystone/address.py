@@ -2,8 +2,9 @@
 
 from urllib.parse import urlsplit
 
-from moorage.core.addresses import internal, port_refusal
+from moorage.core.addresses import internal
 from moorage.core.urls import url_fault
+from moorage.core.web_ports import port_refusal
 
 
 def auth_url_fault(url: str, *, allow_cleartext: bool | None = False) -> str:
