@@ -86,7 +86,7 @@ async def test_clusters_that_share_a_name_keep_their_own_roles(node, ada, east, 
 
     login = await log_in(node, west)
     assert grant_id(login) == newer["id"]
-    assert [role["name"] for role in login["token"]["roles"]] == ["reader"]
+    assert [role["name"] for role in login["token"]["roles"]] == ["reader", "actor:workload"]
 
     assert (await node.delete(newer, token=ada.token)).status == 204
     assert (await log_in(node, west)).error == REFUSED
