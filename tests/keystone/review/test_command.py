@@ -70,6 +70,19 @@ def test_group_that_keystone_fails_to_list_shows_the_members_who_have_logged_in(
     assert [gap["id"] for gap in result["notSeen"]] == ["truncated"]
 
 
+@pytest.mark.parametrize(
+    ("group", "response"), [(GROUPS[0], (404, {})), ("local", error(404))], ids=["a proxy's 404", "a group in SQL"]
+)
+def test_other_404_for_a_list_of_members_is_a_failed_request(fake, tmp_path, group, response):
+    fake.objects[f"/groups/{group}"] = {"id": group, "name": "staff", "domain_id": "default"}
+    fake.assignments[:] = [fake.assignments[0] | {"group": {"id": group}}]
+    fake.intercept = lambda request: response if request.startswith(f"GET /groups/{group}/users") else None
+
+    result = report(tmp_path, fake.environment, status=3)
+
+    assert [gap["id"] for gap in result["notSeen"]] == ["failed"]
+
+
 def test_narrowed_review_reads_no_other_group(fake, tmp_path):
     fake.objects["/projects/other"] = {"id": "other", "name": "other", "domain_id": "default"}
 
