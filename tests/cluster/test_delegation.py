@@ -5,9 +5,9 @@ import re
 import pytest
 import yaml
 from tests.cluster.clients import continuously
-from tests.cluster.cluster import SYSTEM
+from tests.cluster.cluster import SYSTEM, eventually
 from tests.cluster.delegation import GUIDE, SPIFFE_FILES, WORKLOAD
-from tests.docs.commands import ROOT, commands
+from tests.docs.commands import ROOT, blocks, commands
 from tests.real.certificates import Authority
 from tests.real.etcd import Tls, etcd
 from tests.real.process import Command, running
@@ -64,6 +64,20 @@ def test_a_grant_is_redeemed_and_revoked_on_both_replicas(cluster, delegation, d
 
     for pod in pods:
         assert grant in delegation.command(pod, "audit", "--grant", grant)
+
+
+def test_the_master_key_rotates_while_both_replicas_run(cluster, delegation, deployed):
+    grant = delegation.grant(delegation.register_heat("openstack"))
+    add, status = blocks("docs/delegation/rotate-secrets.md", "With Helm", "shell")
+    pods = cluster.settle(SYSTEM, WORKLOAD)
+
+    cluster.run("bash", "-euo", "pipefail", "-c", add)
+    eventually(lambda: all(" new " in delegation.command(pod, "master-key", "status") for pod in pods))
+    delegation.command(pods[0], "master-key", "rotate")
+
+    assert cluster.run("bash", "-ec", status).splitlines()[-1].split()[1] == "active"
+    for pod in pods:
+        assert "access_token" in delegation.redeem(pod["status"]["podIP"], grant)
 
 
 def test_the_restore_job_keeps_the_revocations(cluster, delegation, deployed):
