@@ -35,6 +35,11 @@ def test_doctor_reports_everything_with_one_install_command(bare, tmp_path):
     assert "bubblewrap mmdebstrap" in json.loads(result.stdout)["installCommand"]
 
 
+def test_doctor_names_a_fault_of_every_suite_once(bare, tmp_path):
+    checks = json.loads(run_moorage(["doctor", "-o", "json"], tmp_path, env=bare).stdout)["checks"]
+    assert [check["name"] for check in checks].count("apt sources") == 1
+
+
 def test_only_the_cinder_demo_takes_a_ceph_release(tmp_path, bare):
     result = run_moorage(["demo", "--ceph", "20"], tmp_path, env=bare)
     assert "moorage demo cinder --ceph 20" in result.stderr

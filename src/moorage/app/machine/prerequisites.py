@@ -198,8 +198,8 @@ def _build_tools(recipes: Sequence[LoadedRecipe]) -> Iterator[Prerequisite]:
     yield Prerequisite(
         "uv", has_uv, "installed" if has_uv else "not installed (builds images)", fix="Run `pip install uv`"
     )
-    for suite in sorted({recipe.file.suite for recipe in recipes}):
-        yield _apt_sources(suite)
+    suites = sorted({recipe.file.suite for recipe in recipes})
+    yield from dict.fromkeys(map(_apt_sources, suites))  # several suites can fail for the same reason
     if os.geteuid():
         yield _program("newuidmap", "uidmap", "builds images without root")
         yield _subordinate_ids()
