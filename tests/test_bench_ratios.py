@@ -7,7 +7,7 @@ from bench.__main__ import BENCHMARKS
 from bench.harness import report
 from bench.harness.plan import Plan
 from bench.harness.report import system_of
-from bench.harness.table import Row, paired
+from bench.harness.table import Row, lead_row, paired
 
 
 @pytest.mark.parametrize(("rates", "is_faster"), [((0.9, 1.6, 1.8), False), ((1.1, 1.6, 1.8), True)])
@@ -40,6 +40,13 @@ def test_pages_mark_an_unclear_advantage(rates, result, met, tmp_path, monkeypat
 
     assert f"| {result} |\n" in manual.read_text()
     assert f"| {result} | >= 1 x | {met} |\n" in goals.read_text()
+
+
+@pytest.mark.parametrize(("ahead", "behind", "met"), [(7, 0, True), (6, 1, True), (5, 2, False), (3, 0, False)])
+def test_small_lead_needs_six_of_seven_pairs(ahead, behind, met):
+    rates = [1.2] * ahead + [0.9] * behind
+
+    assert lead_row("Ready", "/s", rates, [1] * len(rates)).met is met
 
 
 def test_tolerance_is_judged_by_the_median():

@@ -24,7 +24,7 @@ from bench.harness.idle import cpu_when_idle
 from bench.harness.machine import cpu_seconds
 from bench.harness.plan import Plan, alternated
 from bench.harness.servers import ApiServer
-from bench.harness.table import Row, paired, spread
+from bench.harness.table import Row, lead_row, paired, spread
 from moorage.core.meta import JsonObject
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
@@ -40,6 +40,9 @@ SIDES = (MINIMAL, OURS, FULL)
 """Each side's name is also its namespace. Moorage runs between its peers, so that both pairs are close in time."""
 WORKING = "verdict Working"
 SETTLE_SECONDS = 2.0
+SIZES = (400, 1000)
+UNIT = "/CPU-s"
+GOAL_AGAINST_FULL = 1.5
 
 
 @dataclass(frozen=True)
@@ -49,7 +52,6 @@ class Comparison:
     Attributes:
         controllers: space-separated modules for Moorage to run, each with a CONTROLLER.
         peers: the file that kopf runs, by side.
-        goals: the lowest ratio against each peer.
         build: builds an object from a side's name and an eight-digit number.
         plural: the name of the objects in the table.
         resync: the seconds after which Moorage and the full peer first resync.
@@ -60,7 +62,6 @@ class Comparison:
     kind: Kind[Any]
     controllers: str
     peers: Mapping[str, Path]
-    goals: Mapping[str, float]
     build: Callable[[str, str], JsonObject]
     plural: str
     resync: float
@@ -83,27 +84,41 @@ Prepare = Callable[[Path, int, str], AbstractContextManager[Setup]]
 """Starts the servers in a directory, for a number of objects and a side."""
 
 
-def rows(plan: Plan, comparison: Comparison, count: int, prepare: Prepare) -> list[Row]:
-    """Report the median of the paired runs against each peer."""
-    sides = (OURS,) if plan.without_kopf else SIDES
-    rates: dict[str, list[float]] = {side: [] for side in sides}
-    for round_ in range(plan.headline_repetitions):
-        for side in alternated(sides, round_):
-            with prepare(plan.folder / f"{side}-{round_}", count, side) as setup:
-                rates[side].append(run(plan, comparison, setup, side))
+def rows(plan: Plan, comparison: Comparison, prepare: Prepare) -> list[Row]:
+    """Compare with the minimal peer at both sizes, and with the full peer at the larger one."""
+    small, large = (plan.count(size) for size in SIZES)
 
-    label = f"{count} {comparison.plural} Ready, per CPU-second of the operator"
+    def label(count: int) -> str:
+        return f"{count} {comparison.plural} Ready, per CPU-second of the operator"
+
+    def rates(count: int, runs: Mapping[str, int]) -> dict[str, list[float]]:
+        found: dict[str, list[float]] = {side: [] for side in runs}
+        for round_ in range(max(runs.values())):
+            for side in alternated([side for side in SIDES if round_ < runs.get(side, 0)], round_):
+                with prepare(plan.folder / f"{count}-{side}-{round_}", count, side) as setup:
+                    found[side].append(run(plan, comparison, setup, side))
+        return found
+
     if plan.without_kopf:
-        rate = spread(rates[OURS], "/CPU-s")
-        return [Row(label, str(rate), "-", "-", "-", None, {OURS: rate})]
-    return [_row(label, rates, side, goal) for side, goal in comparison.goals.items()]
+        rate = spread(rates(large, {OURS: plan.headline_repetitions})[OURS], UNIT)
+        return [Row(label(large), str(rate), "-", "-", "-", None, {OURS: rate})]
+
+    pairs = dict.fromkeys((OURS, MINIMAL), plan.close_repetitions)
+    at_small = rates(small, pairs)
+    at_large = rates(large, pairs | {FULL: plan.headline_repetitions})
+    return [
+        lead_row(f"{label(small)}, against minimal kopf", UNIT, at_small[OURS], at_small[MINIMAL]),
+        lead_row(f"{label(large)}, against minimal kopf", UNIT, at_large[OURS], at_large[MINIMAL]),
+        _against_full(f"{label(large)}, against full kopf", at_large[OURS], at_large[FULL]),
+    ]
 
 
-def _row(label: str, rates: Mapping[str, list[float]], baseline: str, goal: float) -> Row:
-    ratio = paired(rates[OURS], rates[baseline])
-    raw = {"ratio": ratio} | {side: spread(rates[side], "/CPU-s") for side in (OURS, baseline)}
-    title = f"{label}, against {baseline} kopf"
-    return Row(title, *ratio.sides("/CPU-s"), str(ratio), f">= {goal} x", ratio.at_least(goal), raw)
+def _against_full(label: str, ours: list[float], full: list[float]) -> Row:
+    ratio = paired(ours[: len(full)], full)
+    raw = {"ratio": ratio, FULL: spread(full, UNIT)}
+    return Row(
+        label, *ratio.sides(UNIT), str(ratio), f">= {GOAL_AGAINST_FULL} x", ratio.at_least(GOAL_AGAINST_FULL), raw
+    )
 
 
 def run(plan: Plan, comparison: Comparison, setup: Setup, side: str) -> float:

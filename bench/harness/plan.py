@@ -4,6 +4,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from bench.harness.table import PAIRS_OF_A_LEAD
+
 
 @dataclass(frozen=True, slots=True)
 class Plan:
@@ -37,6 +39,11 @@ class Plan:
     def headline_repetitions(self) -> int:
         """The repetitions of a long run whose ratio is a headline figure, and therefore needs a range."""
         return max(self.long_repetitions, min(3, self.repetitions))
+
+    @property
+    def close_repetitions(self) -> int:
+        """The repetitions of a long run whose sides are so close that noise can reverse their order."""
+        return PAIRS_OF_A_LEAD if self.repetitions >= 3 else self.repetitions
 
     def count(self, full_size: int) -> int:
         """Apply `scale` to an object count."""

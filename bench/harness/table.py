@@ -4,6 +4,9 @@ import statistics
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+PAIRS_OF_A_LEAD = 7
+"""A small lead counts if it shows in all but one of this many pairs."""
+
 
 @dataclass(frozen=True, slots=True)
 class Spread:
@@ -122,6 +125,17 @@ def cost_row(label: str, unit: str, ours: Sequence[float], baseline: Sequence[fl
     if goal is None:
         return Row(label, *ratio.sides(unit), str(ratio), "-", None, raw)
     return Row(label, *ratio.sides(unit), str(ratio), f"<= {goal:g} x", ratio.at_most(goal), raw)
+
+
+def lead_row(label: str, unit: str, ours: Sequence[float], baseline: Sequence[float]) -> Row:
+    """Build the row of a paired rate, whose goal is a lead that chance is unlikely to explain."""
+    ratio = paired(ours, baseline)
+    ahead = sum(sample > 1 for sample in ratio.samples)
+    needed = PAIRS_OF_A_LEAD - 1
+
+    result = f"{ratio}, ahead in {ahead} of {len(ratio.samples)} pairs"
+    raw = {"ratio": ratio, "ours": spread(ours, unit), "baseline": spread(baseline, unit)}
+    return Row(label, *ratio.sides(unit), result, f"ahead in {needed} of {PAIRS_OF_A_LEAD}", ahead >= needed, raw)
 
 
 def plain(rows: Sequence[Row]) -> str:

@@ -36,7 +36,7 @@ from moorage.kube.resources import DEPLOYMENTS, NAMESPACES, SECRETS, SERVICES
 def measure(plan: Plan) -> list[Row]:
     """Compare the three operators."""
     bind = {"username": b"cn=svc,dc=corp", "password": b"bind-password"}
-    return kopf_comparison.rows(plan, BACKENDS, plan.count(1000), partial(prepared, comparison=BACKENDS, bind=bind))
+    return kopf_comparison.rows(plan, BACKENDS, partial(prepared, comparison=BACKENDS, bind=bind))
 
 
 @contextmanager
@@ -134,7 +134,6 @@ BACKENDS = Comparison(
     kind=BACKEND,
     controllers="moorage.keystone.backend.controller",
     peers={MINIMAL: Path(__file__).with_name("peer_kopf.py"), FULL: Path(__file__).with_name("peer_kopf_full.py")},
-    goals={MINIMAL: 1.0, FULL: 1.5},
     build=backend,
     plural="backends",
     resync=60.0,

@@ -38,7 +38,7 @@ PEERS: Final = {DEFAULTS: "controller-runtime", CONCURRENT: f"controller-runtime
 ALL_READY: Final = "time until all are Ready"
 CPU_TIME: Final = "CPU time until all are Ready"
 UNITS: Final = {ALL_READY: "s", CPU_TIME: "s", **edits.UNITS}
-GOALS: Final = {(DEFAULTS, ALL_READY): 1.0, (DEFAULTS, edits.P50): 1.0}
+GOALS: Final = {(DEFAULTS, ALL_READY): 1.0, (DEFAULTS, edits.P50): 1.0, (CONCURRENT, ALL_READY): 1.0}
 EDIT_SECONDS: Final = 20
 
 

@@ -37,7 +37,7 @@ from moorage.pocketid.types.oidcclient import KIND as CLIENT
 
 def measure(plan: Plan) -> list[Row]:
     """Compare the three operators."""
-    return kopf_comparison.rows(plan, CLIENTS, plan.count(1000), prepared)
+    return kopf_comparison.rows(plan, CLIENTS, prepared)
 
 
 # --- initial state
@@ -93,7 +93,6 @@ CLIENTS = Comparison(
     kind=CLIENT,
     controllers="moorage.pocketid.instance.controller moorage.pocketid.oidcclient.controller",
     peers={MINIMAL: Path(__file__).with_name("peer_kopf.py"), FULL: Path(__file__).with_name("peer_kopf_full.py")},
-    goals={MINIMAL: 1.1, FULL: 1.5},
     build=build_client,
     plural="OIDC clients",
     resync=120.0,

@@ -38,7 +38,7 @@ HANGING_CLIENTS = 100
 RESTARTED = "just after a restart"
 HANGING = "while another instance hangs"
 SIDES = (OURS, MINIMAL)
-GOALS = {P95: 1.0, CPU: 1.5}
+GOALS = {P95: 1.0, CPU: 1.3}
 """The highest ratios at the larger size."""
 Samples = defaultdict[tuple[int, str, str], list[float]]
 """Each repetition's figure, by size, side and name."""
