@@ -45,6 +45,11 @@ def test_lint_imports_no_network_or_cryptography_library(file: str) -> None:
     assert not _loaded("lint", str(EXAMPLE / file)).intersection(HEAVY)
 
 
+@pytest.mark.parametrize("example", ["keystone-oidc", "keystone-saml"])
+def test_lint_of_an_example_imports_no_http_client(example: str) -> None:
+    assert "aiohttp" not in _loaded("lint", str(EXAMPLES / example))
+
+
 def test_lint_imports_only_the_kinds_in_the_files() -> None:
     loaded = _loaded("lint", str(EXAMPLE / "30-backend.yaml"))
     assert "moorage.keystone.types.backend" in loaded

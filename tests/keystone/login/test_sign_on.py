@@ -16,7 +16,7 @@ from moorage.keystone.login.sign_on.report import to_text
 from moorage.keystone.login.sign_on.simulation import try_login
 from moorage.keystone.mapping.matching import unlimited_search
 from moorage.keystone.types.backend import KIND
-from moorage.openstack.identity.federation import MappingRules
+from moorage.openstack.identity.federation_models import MappingRules
 
 BACKEND = KIND.parse(clouds.oidc())
 FAILING = KIND.parse(clouds.oidc() | {"status": {"health": {"verdict": "Failing", "reason": "ProviderUnreachable"}}})

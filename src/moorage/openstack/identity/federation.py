@@ -1,44 +1,16 @@
 """Identity API calls for identity providers, mappings and protocols. Deleting a missing object raises NotFound."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
 from typing import Any, Final
 
 from moorage.core.meta import JsonObject
 
 from .errors import NotFound
+from .federation_models import IdentityProvider, MappingRules, Protocol
 from .requests import Caller, member, quoted
 
 _PROVIDERS: Final = "/OS-FEDERATION/identity_providers"
 _MAPPINGS: Final = "/OS-FEDERATION/mappings"
-
-
-@dataclass(frozen=True, slots=True)
-class IdentityProvider:
-    """An identity provider. `remote_ids` are unordered, and unique across the Keystone."""
-
-    id: str
-    domain_id: str
-    enabled: bool
-    remote_ids: tuple[str, ...] = ()
-    description: str = ""
-    description_is_null: bool = field(default=False, compare=False, repr=False)
-
-
-@dataclass(frozen=True, slots=True)
-class MappingRules:
-    """A mapping, with its rules in Keystone's JSON format. `version` is its schema's, if Keystone reports one."""
-
-    id: str
-    rules: Sequence[JsonObject] = field(default=(), repr=False)
-    version: str = ""
-
-
-@dataclass(frozen=True, slots=True)
-class Protocol:
-    id: str
-    mapping_id: str
-    remote_id_attribute: str = ""
 
 
 class Federation:

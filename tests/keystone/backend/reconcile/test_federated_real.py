@@ -17,7 +17,7 @@ from moorage.http.client import Calls
 from moorage.keystone.backend.controller import CONTROLLER
 from moorage.openstack.identity.access import Grant, Scope
 from moorage.openstack.identity.client import Identity, Login, Tokens
-from moorage.openstack.identity.federation import Protocol
+from moorage.openstack.identity.federation_models import Protocol
 
 pytestmark = [pytest.mark.e2e, pytest.mark.xdist_group("keystone")]
 

@@ -26,7 +26,7 @@ from .role_state import Obstacle, Projects, Roles
 
 if TYPE_CHECKING:
     from moorage.openstack.identity.client import Domain, Identity
-    from moorage.openstack.identity.federation import IdentityProvider
+    from moorage.openstack.identity.federation_models import IdentityProvider
 
 DEFAULT_DOMAIN_ID: Final = "default"
 STUCK_SECONDS: Final = 300.0

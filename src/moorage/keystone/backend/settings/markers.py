@@ -6,7 +6,7 @@ An identity provider's marker ends its description. A domain's is a tag, and als
 import re
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from moorage.openstack.identity.federation import IdentityProvider
+from moorage.openstack.identity.federation_models import IdentityProvider
 
 if TYPE_CHECKING:
     from moorage.keystone.types.backend import KeystoneIdentityBackend

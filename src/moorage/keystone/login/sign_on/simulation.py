@@ -11,7 +11,7 @@ from moorage.keystone.mapping.engine import login
 from moorage.keystone.mapping.matching import Search
 from moorage.keystone.mapping.rules import Schema, honors_domains
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
-from moorage.openstack.identity.federation import MappingRules
+from moorage.openstack.identity.federation_models import MappingRules
 
 _REMOTE_USER: Final = "REMOTE_USER"
 

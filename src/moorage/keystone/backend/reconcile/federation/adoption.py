@@ -20,7 +20,7 @@ from moorage.keystone.backend.settings.federation.kept_schema import saved_mappi
 from moorage.keystone.backend.settings.federation.objects import FederationObjects
 from moorage.keystone.mapping.rules import Schema, revokes_roles, version_for
 from moorage.keystone.types.backend import AdoptedProvider, Adoption
-from moorage.openstack.identity.federation import MappingRules, Protocol
+from moorage.openstack.identity.federation_models import MappingRules, Protocol
 
 from .changes import mapping_changes, provider_changes
 from .ownership import is_owned, owned_providers

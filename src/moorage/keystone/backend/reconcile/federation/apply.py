@@ -16,7 +16,7 @@ from moorage.keystone.backend.settings.mappings.stored_size import size_problem
 from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY
 from moorage.openstack.identity.client import Conflict, Identity, NotFound
 from moorage.openstack.identity.errors import NotConnected, Refused, ServerFailed, Unreachable
-from moorage.openstack.identity.federation import IdentityProvider, MappingRules
+from moorage.openstack.identity.federation_models import IdentityProvider, MappingRules
 from moorage.runtime.spec import Event
 
 from . import apply_users

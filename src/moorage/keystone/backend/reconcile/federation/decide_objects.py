@@ -23,7 +23,7 @@ from moorage.keystone.backend.settings.federation.desired import (
     why_no_rules,
 )
 from moorage.keystone.backend.settings.federation.sidecar import is_registrable
-from moorage.openstack.identity.federation import IdentityProvider, Protocol
+from moorage.openstack.identity.federation_models import IdentityProvider, Protocol
 
 from .adoption import description_of
 from .applied import covers

@@ -24,7 +24,7 @@ from . import decide_mappings as mappings
 from .state import FederationState
 
 if TYPE_CHECKING:
-    from moorage.openstack.identity.federation import MappingRules
+    from moorage.openstack.identity.federation_models import MappingRules
 
 WAITING_FOR_DEPLOYMENT: Final = "WaitingForDeployment"
 

@@ -22,7 +22,7 @@ from moorage.keystone.backend.settings.federation.desired import (
 from moorage.keystone.backend.settings.federation.objects import FederationObjects
 from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY
 from moorage.openstack.identity.client import Identity
-from moorage.openstack.identity.federation import IdentityProvider, MappingRules, Protocol
+from moorage.openstack.identity.federation_models import IdentityProvider, MappingRules, Protocol
 from moorage.runtime.context import ReconcileContext
 
 from .mapping_gate import references_to_test, with_working_rules

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from moorage.core.meta import JsonObject
 from moorage.keystone.mapping.direct_roles import DirectRole, direct_role, role_holders, user_queries
 from moorage.openstack.identity.client import Identity
-from moorage.openstack.identity.federation import IdentityProvider
+from moorage.openstack.identity.federation_models import IdentityProvider
 
 
 async def objects_by_id(identity: Identity, collection: str) -> dict[str, JsonObject]:

@@ -10,7 +10,7 @@ from moorage.keystone.mapping.rules import (
     revokes_roles,
 )
 from moorage.keystone.types.backend import KeystoneIdentityBackend
-from moorage.openstack.identity.federation import MappingRules, Protocol
+from moorage.openstack.identity.federation_models import MappingRules, Protocol
 
 from .objects import FederationObjects, SchemaRefusal
 
