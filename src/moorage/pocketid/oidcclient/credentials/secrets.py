@@ -130,7 +130,7 @@ def newest(server_secrets: ServerSecrets, id: str) -> ClientSecret | None:
 
 def _is_printable_ascii(value: SecretText) -> bool:
     text = value.reveal()
-    return bool(text) and all(" " <= char <= "~" for char in text)
+    return bool(text) and text.isascii() and text.isprintable()
 
 
 def collides(created: ClientSecret, server_secrets: ServerSecrets, now: datetime) -> bool:
