@@ -74,7 +74,8 @@ def main() -> None:
         sys.stdout.write(f"\n{plain(_compare(args.against, args.benchmarks, plan, args.scratch))}\n")
         return
 
-    if not args.resume:
+    is_side_of_comparison = bool(args.figures)
+    if not (args.resume or is_side_of_comparison):
         shutil.rmtree(SAVED, ignore_errors=True)
     SAVED.mkdir(parents=True, exist_ok=True)
 

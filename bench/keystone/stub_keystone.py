@@ -21,7 +21,7 @@ class KeystoneWithUsers(StubKeystone):
     """Finds every directory user."""
 
     def routes(self) -> list[web.RouteDef]:
-        return [*super().routes(), web.get("/v3/users", _users), web.get("/v3/users/{id}/groups", _groups)]
+        return [web.get("/v3/users", _users), web.get("/v3/users/{id}/groups", _groups), *super().routes()]
 
     def work(self) -> dict[str, int]:
         """Count the created domains and the lookups. A lookup's URL is unique to its domain, and counts once."""
