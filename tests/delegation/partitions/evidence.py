@@ -85,13 +85,12 @@ REQUEST_EVIDENCE = (
 )
 """The evidence that the workload supplies without a fault."""
 
-CUT_OFF_EVIDENCE = (a_cut_off_node_was_offered_revoked_access, a_caller_met_a_cut_off_node)
+CUT_OFF_EVIDENCE = (a_cut_off_node_was_offered_revoked_access, a_caller_met_a_cut_off_node, a_worker_met_an_outage)
 
 EVIDENCE = (
     *REQUEST_EVIDENCE,
     *CUT_OFF_EVIDENCE,
     every_fault_had_an_effect,
-    a_worker_met_an_outage,
     every_node_listed_its_grants,
 )
 

@@ -4,11 +4,14 @@ import asyncio
 import math
 import uuid
 
+from tests.delegation.bounds import RETRY_BOUND
 from tests.delegation.integrations.wsgi import default_filter
 from tests.delegation.partitions.callers import Balancer
 from tests.delegation.partitions.history import Kind, Outage, Request
 from tests.delegation.partitions.site import PUBLIC_ENDPOINT
 from tests.delegation.partitions.workload import NEEDED_ROLE
+
+from moorage_auth.middleware.breaker import STALL_SECONDS
 
 IDLE_SECONDS = 8
 """The mean pause of the worker behind the load balancer."""
@@ -24,6 +27,7 @@ class Route(Balancer):
         self.hold = self._observe
         self._recorder = recorder
         self._pending = {}
+        self._last_stall = -math.inf
 
     def _observe(self, connection, data, is_request):
         """Count a request as an outage until a node has answered it. Hold no data."""
@@ -34,8 +38,15 @@ class Route(Balancer):
             outages.append(self._pending[connection])
         elif outage := self._pending.pop(connection, None):
             outage.end = self._recorder.now()
-            if data.startswith((b"HTTP/1.1 2", b"HTTP/1.1 4")):
+            is_answered = data.startswith((b"HTTP/1.1 2", b"HTTP/1.1 4"))
+            is_slow = outage.end - outage.start >= STALL_SECONDS
+
+            # After a stall, the worker fails at once until its retry in the background is answered.
+            is_slow_retry = is_slow and outage.start - self._last_stall < RETRY_BOUND
+            if is_answered and not is_slow_retry:
                 outages.remove(outage)
+            if is_slow and not is_answered:
+                self._last_stall = outage.end
 
         return False
 
