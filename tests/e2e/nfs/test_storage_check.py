@@ -20,6 +20,7 @@ def test_export_must_mount_and_be_writable(server, start_pod, tmp_path):
         new, running = (Access(Nfs(server=ADDRESS, path=path), "") for path in paths)
         change = StorageChange(
             "spec.nfs",
+            "cinder@nfs",
             new,
             running,
             has_new_key=False,
