@@ -15,7 +15,7 @@ from moorage.cinder.workload.storage_check import KEY_CHECK, Access, StorageChan
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(1800)]
 
 
-def test_export_must_mount_and_be_writable(server, start_pod, tmp_path):
+def test_export_must_mount_and_be_writable(server, start_pod, tmp_path, monkeypatch):
     def objection(*paths):
         new, running = (Access(Nfs(server=ADDRESS, path=path), "") for path in paths)
         change = StorageChange(
@@ -38,6 +38,10 @@ def test_export_must_mount_and_be_writable(server, start_pod, tmp_path):
     server.create("/next")
     server.create("/foreign", owner=0)
 
+    # Another export could strand volumes, and the virtual machine has no database in which to count them.
+    assert "number of volumes is unknown" in objection("/next", "/running")
+
+    monkeypatch.setattr(StorageChange, "location_fields", ())
     assert objection("/next", "/running") == ""
     assert "/mistyped cannot be mounted" in objection("/mistyped", "/running")
     assert "/foreign is not writable" in objection("/foreign", "/running")
