@@ -6,7 +6,7 @@ spec:
       securityContext: {fsGroup: 65532}
       initContainers:
         - name: openstack-login
-          image: REGISTRY/moorage/agent:0.8.0
+          image: REGISTRY/moorage/agent:0.9.0
           restartPolicy: Always
           args: [WORKLOAD_URL, --token-file=/run/workload/token, --dir=/run/openstack]
           startupProbe:

@@ -6,7 +6,7 @@ secret: {enabled: true, create: false, name: cloud-controller-workload}
 podSecurityContext: {runAsUser: 1001, fsGroup: 65532}
 extraInitContainers:
   - name: openstack-login
-    image: REGISTRY/moorage/agent:0.8.0
+    image: REGISTRY/moorage/agent:0.9.0
     restartPolicy: Always
     args: [WORKLOAD_URL, --token-file=/run/workload/token, --dir=/run/openstack]
     startupProbe:

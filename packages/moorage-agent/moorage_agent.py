@@ -38,7 +38,7 @@ import urllib.request
 from pathlib import Path
 from typing import Any, Callable, NamedTuple, NoReturn
 
-__version__ = "0.8.0"
+__version__ = "0.9.0"
 
 LOOPBACK = "127.0.0.1"
 CLOUD_NAME = "workload"

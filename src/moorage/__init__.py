@@ -1,3 +1,3 @@
 """Moorage: a Kubernetes operator and token service for OpenStack and Pocket-ID."""
 
-__version__ = "0.8.0"
+__version__ = "0.9.0"
