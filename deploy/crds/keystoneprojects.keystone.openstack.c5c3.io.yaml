@@ -127,7 +127,8 @@ spec:
                       type: array
                       items:
                         type: string
-                      description: Roles of the group's members. Cloud-wide roles, such as admin and service, are refused.
+                      description: Roles of the group's members, or [] for none. Cloud-wide roles, such as admin and service,
+                        are refused.
                       maxItems: 16
                       x-kubernetes-list-type: set
                       example:
@@ -135,6 +136,7 @@ spec:
                   required:
                   - backendRef
                   - name
+                  - roles
                 description: The groups that have roles on this project.
                 maxItems: 100
                 x-kubernetes-list-type: atomic
@@ -434,7 +436,8 @@ spec:
                           type: array
                           items:
                             type: string
-                          description: Roles of the group's members. Cloud-wide roles, such as admin and service, are refused.
+                          description: Roles of the group's members, or [] for none. Cloud-wide roles, such as admin and service,
+                            are refused.
                           maxItems: 16
                           x-kubernetes-list-type: set
                           example:
@@ -442,6 +445,7 @@ spec:
                       required:
                       - backendRef
                       - name
+                      - roles
                     description: The groups at the last reconcile. They stay while the resource is paused.
                     x-kubernetes-list-type: atomic
                   backends:

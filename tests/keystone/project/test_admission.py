@@ -4,7 +4,7 @@ import pytest
 import yaml
 from tests.keystone.project.harness import entry, manifest
 
-from moorage.app.offline.lint import lint_manifests
+from moorage.app.offline.lint import lint_files, lint_manifests
 from moorage.app.starters import starter_file
 from moorage.runtime.manifests.files import Manifest
 
@@ -37,6 +37,49 @@ def errors(*objects, stored=()):
 )
 def test_refusal_names_the_field(spec, path):
     assert list(errors(manifest(KEYSTONE, **spec))) == [path]
+
+
+def test_lost_line_of_roles_is_refused():
+    group = {"backendRef": {"name": "corp"}, "name": "staff"}
+
+    assert list(errors(manifest(KEYSTONE, groups=[group]))) == ["spec.groups[0].roles"]
+    assert errors(manifest(KEYSTONE, groups=[group | {"roles": []}])) == {}
+
+
+OPTICS = manifest(KEYSTONE)
+ADOPTER = manifest(KEYSTONE, "finance", mode="Adopt")
+BINDING = {"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding", "metadata": {"name": "optics"}}
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "refused"),
+    [
+        pytest.param([OPTICS], {"teams/a.yaml": [manifest(KEYSTONE, groups=[])]}, [], id="edit"),
+        pytest.param([OPTICS], {"teams/a.yaml": [OPTICS, ADOPTER]}, ["KeystoneProject"], id="second project"),
+        pytest.param([OPTICS], {"teams/a.yaml": [ADOPTER]}, ["KeystoneProject"], id="another project"),
+        pytest.param([OPTICS], {"teams/a.yaml": [OPTICS, BINDING]}, ["ClusterRoleBinding"], id="another kind"),
+        pytest.param(
+            [OPTICS],
+            {"teams/a.yaml": [{"apiVersion": "v1", "kind": "List", "items": [OPTICS, BINDING]}]},
+            ["ClusterRoleBinding"],
+            id="list",
+        ),
+        pytest.param([OPTICS], {"teams/a.yaml": [OPTICS], "a.yaml": [ADOPTER]}, [], id="another file"),
+        pytest.param([OPTICS, BINDING], {"teams/a.yaml": [OPTICS, BINDING, ADOPTER]}, [], id="no team's file"),
+    ],
+)
+@pytest.mark.parametrize("root", ["new", "./new/", "."])
+def test_teams_file_gains_no_other_resource(tmp_path, monkeypatch, old, new, refused, root):
+    files = {"old/teams/a.yaml": old} | {f"new/{name}": objects for name, objects in new.items()}
+    for name, objects in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(yaml.safe_dump_all(objects))
+    monkeypatch.chdir(tmp_path / "new" if root == "." else tmp_path)
+
+    result = lint_files([root], [str(tmp_path / "old")])
+
+    assert [item.kind for item in result.findings if item.rule == "TeamFile"] == refused
+    assert result.valid() == (not refused)
 
 
 def test_unknown_quota_is_refused_with_the_known_ones():

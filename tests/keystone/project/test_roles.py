@@ -57,7 +57,7 @@ async def test_role_that_comes_to_imply_admin_is_revoked(teams):
     assert teams.granted() == {MEMBER}
 
 
-@pytest.mark.parametrize("typo", [entry("staf"), entry("staff", "membre")])
+@pytest.mark.parametrize("typo", [entry("staf"), entry("staff", "membre"), entry(backend="crop")])
 async def test_typo_keeps_the_old_access_until_its_entry_is_removed(teams, typo):
     await teams.apply(groups=[entry(), entry("ops", "reader")])
 
@@ -69,6 +69,36 @@ async def test_typo_keeps_the_old_access_until_its_entry_is_removed(teams, typo)
 
     await teams.apply(groups=[])
     assert teams.granted() == set()
+
+
+async def test_mistyped_backend_delays_no_removal_of_a_role(teams):
+    await teams.apply(groups=[entry("staff", "member", "reader")])
+
+    await teams.apply(groups=[entry("staff", "member", "manager", backend="crop")])
+    assert teams.granted() == {MEMBER}
+
+    await teams.apply(groups=[entry("staff", "reader", backend="crop")])
+    assert teams.granted() == set()
+
+
+async def test_earlier_mistyped_backend_delays_no_removal(teams):
+    await teams.apply(groups=[entry(), entry(backend="crop")])
+
+    await teams.apply(groups=[entry(backend="crop")])
+
+    assert teams.granted() == set()
+
+
+async def test_entry_moves_once_its_new_backend_exists(teams):
+    await teams.apply()
+    await teams.apply(groups=[entry(backend="other")])
+
+    await teams.env.attach_groups("other", None)
+    await teams.env.settle()
+
+    backends = {name: await teams.env.get(name) for name in ("corp", "other")}
+    assert [name for name, obj in backends.items() if "member" in str(obj["status"].get("applied"))] == ["other"]
+    assert await teams.reason() == "AllReady"
 
 
 async def test_earlier_typo_delays_no_removal(teams):

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from typing import Literal
 
 from moorage.app.offline.limits import with_way_on
+from moorage.app.offline.team_files import intruders
 from moorage.app.systems import admissions_of
 from moorage.core.masked_text import MASKED, masked_fields
 from moorage.core.meta import JsonObject, Key, value_at
@@ -49,6 +50,7 @@ def _lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool, upgrad
     result = lint_manifests(given, [item.object for item in stored])
 
     findings = list(result.findings)
+    findings += (_finding(item, "error", "", "TeamFile", why) for item, why in intruders(given, paths, stored, old))
     if upgrade:
         findings += _upgrade_warnings(given)
 

@@ -9,7 +9,13 @@ from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of
 from moorage.core.outcome import Waiting
 from moorage.core.reconcile_request import is_unacknowledged
 from moorage.keystone.backend.clients.caches import shared_cache
-from moorage.keystone.backend.settings.project_roles import WAITING_FOR_BACKEND, backends_of, roles_for
+from moorage.keystone.backend.settings.project_roles import (
+    WAITING_FOR_BACKEND,
+    backends_of,
+    groups_of,
+    moved_entries,
+    roles_for,
+)
 from moorage.keystone.backend.settings.reference import NO_KEYSTONE, keystone_id, keystone_key, keystone_type
 from moorage.keystone.backend.settings.render_inputs import Fault
 from moorage.keystone.types.backend import KIND as BACKEND
@@ -26,7 +32,7 @@ from .lookup import with_project
 from .services.contents import contents_of
 from .services.quotas import APIS, read_quota
 from .services.volume_types import read_types
-from .state import ProjectState, Quota, RoleReport, Services
+from .state import BACKEND_NOT_FOUND, ProjectState, Quota, RoleReport, Services
 
 SERVICES_CHECKED_EVERY: Final = timedelta(minutes=5)
 """The services have no list of all projects' quotas, so each check costs one request per project and service."""
@@ -61,24 +67,30 @@ async def observe(ctx: ReconcileContext, key: Key, *, reads_services: bool = Tru
 
 
 def _with_roles(ctx: ReconcileContext, state: ProjectState, obj: JsonObject) -> ProjectState:
-    return replace(state, roles=tuple(_role_report(ctx, state, obj, name) for name in backends_of(obj)))
+    reports = tuple(_role_report(ctx, state, obj, name) for name in backends_of(obj))
+
+    missing = {report.backend for report in reports if report.obstacle and report.obstacle.reason == BACKEND_NOT_FOUND}
+    kept = {new: previous for new, previous in moved_entries(obj).items() if new.backend_ref.name in missing}
+    groups = tuple(kept.get(group, group) for group in state.resource.spec.groups or ())
+    return replace(state, roles=reports, groups=groups)
 
 
 def _role_report(ctx: ReconcileContext, state: ProjectState, project: JsonObject, name: str) -> RoleReport:
     entries = roles_for(project, name)
     backend = ctx.cache.get(BACKEND.resource, key_of(project)._replace(name=name))
-    has_entries = not state.terminating and any(
-        group.backend_ref.name == name for group in state.resource.spec.groups or ()
-    )
+    has_entries = any(group.backend_ref.name == name for group in groups_of(project))
+    is_move_target = has_entries and any(group.backend_ref.name == name for group in moved_entries(project))
 
     if backend is None or is_terminating(backend) or keystone_id(backend) != keystone_id(project):
         why = f"{state.resource.spec.keystone_ref.label} has no backend {name}; check spec.groups[].backendRef"
-        return RoleReport(name, Waiting("BackendNotFound", why) if has_entries else None, has_entries)
+        if is_move_target:
+            why += ". Until then, the old access remains"
+        return RoleReport(name, Waiting(BACKEND_NOT_FOUND, why) if has_entries else None, has_entries)
     if not entries.project_id and not has_entries:  # no role is granted before the ID is recorded
         return RoleReport(name, None, has_entries)
 
     report = (status_of(backend).get("projects") or {}).get(entries.name, {})
-    if report.get("revision") != entries.revision:
+    if is_move_target or report.get("revision") != entries.revision:
         return RoleReport(name, Waiting(WAITING_FOR_BACKEND, f"backend {name} has yet to apply the roles"), has_entries)
     return RoleReport(name, Waiting(report["reason"], report["message"]) if "reason" in report else None, has_entries)
 

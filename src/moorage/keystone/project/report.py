@@ -17,7 +17,7 @@ from moorage.runtime.spec import Event, Report
 from .decide import RECORDING, RuleResult, project_step, role_step, service_steps
 from .decide_deletion import DELETING, held_deletion
 from .decide_services import declared_keys, managed_keys, managed_types
-from .state import ProjectState
+from .state import BACKEND_NOT_FOUND, ProjectState
 
 _NO_PROJECT: Final = "ProjectNotReady"
 _OF_SERVICES: Final = (_NO_PROJECT, RECORDING.reason, "ServiceNotInCatalog", "ServiceUnavailable")
@@ -37,7 +37,7 @@ REASONS: Final = {
         "OwnedByAnotherResource", "ProjectProtected", "NameTaken", "ProjectDisabled", "WriteFailed",
     ),
     ROLES_READY: (
-        "RolesAssigned", _NO_PROJECT, "BackendNotFound", WAITING_FOR_BACKEND, "WaitingForProject", "GroupNotFound",
+        "RolesAssigned", _NO_PROJECT, BACKEND_NOT_FOUND, WAITING_FOR_BACKEND, "WaitingForProject", "GroupNotFound",
         "GroupAmbiguous", "GroupNotMapped", "RoleNotFound", "RoleRefused", "TooManyAssignments",
     ),
     QUOTAS_READY: ("QuotasApplied", *_OF_SERVICES, "QuotaKeyUnknown", "QuotaBelowUsage", "QuotaNotApplied"),
@@ -119,7 +119,7 @@ def _backends(state: ProjectState) -> list[str]:
 def _status(state: ProjectState) -> JsonObject:
     resource = state.resource
     applied = Applied(
-        groups=resource.spec.groups,
+        groups=state.groups or None,
         backends=tuple(_backends(state)) or None,
         quotas=tuple(sorted(managed_keys(resource, state.services))) or None,
         volume_types=tuple(sorted(managed_types(resource, state.services))) or None,

@@ -2,12 +2,12 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from moorage.core.conditions import Condition
 from moorage.core.outcome import Failed, Stalled, Waiting
 from moorage.keystone.backend.settings.render_inputs import Fault
-from moorage.keystone.types.project import KeystoneProject, Service
+from moorage.keystone.types.project import KeystoneProject, ProjectGroup, Service
 from moorage.openstack.identity.projects import Project
 from moorage.runtime.spec import Event
 
@@ -15,6 +15,8 @@ if TYPE_CHECKING:
     from moorage.openstack.catalog import Endpoint
 
     from .cloud import Cloud
+
+BACKEND_NOT_FOUND: Final = "BackendNotFound"
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,6 +106,7 @@ class ProjectState:
         unknown: why Keystone was not asked, or did not respond.
         found: the project that this resource owns or may adopt.
         refusal: why the project with the declared name is not this resource's.
+        groups: the entries to record. One that has moved to a missing backend keeps its previous form.
         services: None unless they were read, which waits until Keystone has the project as declared.
         contents: None unless the project is ready to be deleted.
         failure: the result of a failed write to Keystone.
@@ -117,6 +120,7 @@ class ProjectState:
     found: Project | None = None
     refusal: Stalled | Waiting | None = None
     roles: tuple[RoleReport, ...] = ()
+    groups: tuple[ProjectGroup, ...] = ()
     services: Services | None = None
     contents: Contents | None = None
     failure: Failed | Waiting | None = None

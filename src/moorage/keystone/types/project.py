@@ -47,11 +47,9 @@ class ProjectGroup(Model):
         example="optics",
     )
     roles: tuple[str, ...] = field(
-        (),
-        doc="Roles of the group's members. Cloud-wide roles, such as admin and service, are refused.",
+        doc="Roles of the group's members, or [] for none. Cloud-wide roles, such as admin and service, are refused.",
         max_items=MAX_ROLES,
         list_type="set",
-        default_in_schema=False,
         example=["member"],
     )
 

@@ -57,16 +57,42 @@ def _applied(project: JsonObject) -> JsonObject:
 
 def groups_of(project: JsonObject) -> tuple[ProjectGroup, ...]:
     """Return the groups that are to have roles. A paused or unreadable project keeps those that it had."""
-    applied = _applied(project).get("groups", ())
     if is_paused(project):
-        return _GROUPS.validate_python(applied)
+        return _applied_groups(project)
     if is_terminating(project):
         return ()
 
+    return (*_declared_groups(project), *moved_entries(project).values())
+
+
+def _declared_groups(project: JsonObject) -> tuple[ProjectGroup, ...]:
     try:
         return _GROUPS.validate_python(value_at(project, "spec", "groups") or ())
     except ValidationError:
-        return _GROUPS.validate_python(applied)
+        return _applied_groups(project)
+
+
+def _applied_groups(project: JsonObject) -> tuple[ProjectGroup, ...]:
+    return _GROUPS.validate_python(_applied(project).get("groups", ()))
+
+
+def moved_entries(project: JsonObject) -> dict[ProjectGroup, ProjectGroup]:
+    """Map each entry whose `backendRef` was edited to the previous entry, with only the roles that both have.
+
+    The new name may be a typo. So the previous entry counts until the project's controller has found that backend,
+    and has recorded the new entry.
+    """
+    declared = {(group.backend_ref.name, group.name): group for group in _declared_groups(project)}
+    applied = {(group.backend_ref.name, group.name): group for group in _applied_groups(project)}
+    added = [group for key, group in declared.items() if key not in applied]
+    removed = {group.name: group for key, group in applied.items() if key not in declared}
+
+    moved = {}
+    for group in added:
+        previous = removed.get(group.name)
+        if previous and (roles := tuple(role for role in previous.roles if role in group.roles)):
+            moved[group] = previous.model_copy(update={"roles": roles})
+    return moved
 
 
 def roles_for(project: JsonObject, backend: str) -> ProjectRoles:
