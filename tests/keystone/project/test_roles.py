@@ -1,11 +1,15 @@
 """The backend grants and revokes a project's roles, and a broken project harms nothing else."""
 
+from dataclasses import replace
+
 import pytest
-from tests.keystone.project.harness import MEMBER, entry
+from tests.keystone.project.harness import MEMBER, PROJECTS, entry
 from tests.keystone.roles import declare
 
 from moorage.core.edits import held_change_of
+from moorage.keystone.backend.controller import CONTROLLER as BACKEND_CONTROLLER
 from moorage.keystone.backend.reconcile.roles import project_entries
+from moorage.keystone.project.controller import CONTROLLER
 
 OTHER = ("ops", "member", "other")
 
@@ -99,6 +103,27 @@ async def test_entry_moves_once_its_new_backend_exists(teams):
     backends = {name: await teams.env.get(name) for name in ("corp", "other")}
     assert [name for name, obj in backends.items() if "member" in str(obj["status"].get("applied"))] == ["other"]
     assert await teams.reason() == "AllReady"
+
+
+async def test_move_is_not_ready_until_the_previous_backend_has_revoked(teams):
+    def report(state, outcome):
+        reports.append(CONTROLLER.report(state, outcome))
+        return reports[-1]
+
+    reports = []
+    await teams.env.attach_groups("other", None)
+    await teams.apply()
+    await teams.declare(groups=[entry(backend="other")])
+    await teams.env.settle(BACKEND_CONTROLLER)
+    before = await teams.stored()
+
+    await teams.env.settle(replace(CONTROLLER, report=report))
+
+    assert {item.reason for found in reports for item in found.conditions if item.type == "RolesReady"} == {
+        "WaitingForBackend"
+    }
+    [watch] = (watch for watch in BACKEND_CONTROLLER.watches if watch.resource == PROJECTS)
+    assert watch.relevant(before, await teams.stored())
 
 
 async def test_earlier_typo_delays_no_removal(teams):

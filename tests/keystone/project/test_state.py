@@ -25,6 +25,17 @@ def only_project(site):
     return found
 
 
+async def test_mistyped_backend_keeps_the_old_access(site):
+    site.declare(project(), directory())
+    await site.change("apply", "--yes")
+
+    site.declare(project(groups=[entry(backend="crop")]), directory())
+    for _ in range(2):
+        await site.change("apply", "--yes", status=1)
+
+    assert site.cloud.federated.granted() == {MEMBER}
+
+
 async def test_plan_shows_all_that_one_apply_does(site):
     site.declare(project(**LIMITS), directory())
 
