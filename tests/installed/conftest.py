@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
-from tests.delegation.releases.hosts import EXTRAS
+from tests.delegation.releases.hosts import EXTRAS, RELEASES, conda_python
 from tests.docs.commands import ROOT
 from tests.real.ports import free_port
 from tests.real.wheels import build_wheel, run, user_environment
@@ -39,9 +39,9 @@ def newest(wheels, tmp_path_factory, worker_id):
     return venv
 
 
-def install_lowest(name, wheels, venv):
+def install_lowest(name, wheels, venv, python=sys.executable):
     """Install one distribution and its extras, with each direct dependency at its lower bound."""
-    run(find_uv_bin(), "venv", "--python", sys.executable, venv)
+    run(find_uv_bin(), "venv", "--python", python, venv)
     install = (find_uv_bin(), "pip", "install", "--compile-bytecode", "--python", venv)
     extras = [f"--extra={extra}" for extra in EXTRAS] if name == "moorage-auth" else ["--all-extras"]
     run(*install, "--resolution", "lowest-direct", *extras, "-r", PROJECTS[name] / "pyproject.toml")
@@ -56,7 +56,10 @@ def lowest(wheels, tmp_path_factory):
 
 @pytest.fixture(scope="session")
 def lowest_auth(wheels, tmp_path_factory):
-    venv = install_lowest("moorage-auth", wheels, tmp_path_factory.mktemp("lowest-auth"))
+    """On the oldest Python, because the lower bounds have no builds for the newest."""
+    python = conda_python(RELEASES[0].python)
+    venv = install_lowest("moorage-auth", wheels, tmp_path_factory.mktemp("lowest-auth"), python)
+
     # The libraries of OpenStack 2024.1 use pkg_resources and an MD5 helper, which later releases of these two removed.
     run(find_uv_bin(), "pip", "install", "--python", venv, "setuptools<81", "oslo.utils<9")
     return venv

@@ -3,10 +3,9 @@
 import sys
 
 import pytest
-from tests.delegation.releases.hosts import AUTH_TESTS, SELF_CONTAINED_TESTS
+from tests.delegation.releases.hosts import run_self_contained_tests
 from tests.docs.commands import ROOT
 from tests.real.wheels import run, user_environment
-from uv import find_uv_bin
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
@@ -32,16 +31,8 @@ def test_every_module_imports(venv, package):
 
 
 @pytest.mark.parametrize("venv", ["newest", "lowest_auth"], indirect=True)
-def test_plugins_and_middleware_pass_their_tests(venv, wheels, tmp_path):
-    # The test tools go into a separate directory, so that they change nothing in the installation.
-    install = (find_uv_bin(), "pip", "install", "--python", venv, "--target", tmp_path)
-    tools = ("pytest", "pytest-asyncio", "pytest-timeout", "pytest-xdist", "time-machine")
-    run(*install, "--constraint", ROOT / "locks/dev.txt", *tools)
-    run(*install, "--no-deps", wheels["moorage"], "joserfc")  # only the tests import these
-    files = [AUTH_TESTS / name for name in SELF_CONTAINED_TESTS]
-    options = ("--confcutdir", AUTH_TESTS, "-p", "no:cacheprovider", "-W", "ignore", "-m", "not e2e and not acceptance")
-    environment = user_environment() | {"PYTHONPATH": str(tmp_path)}
-    run(venv / "bin/python", "-m", "pytest", *options, *files, cwd=ROOT, env=environment)
+def test_plugins_and_middleware_pass_their_tests(venv, tmp_path):
+    run_self_contained_tests(venv, tmp_path)
 
 
 def test_overridden_private_methods_work_with_the_newest_libraries(newest):

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tests.real.environments import SYSTEM_PYTHON
-from tests.real.wheels import run
+from tests.real.wheels import run, user_environment
 from uv import find_uv_bin
 
 from moorage.node.images.store import default_cache
@@ -58,7 +58,7 @@ class Release:
         return HERE / "locks" / f"{self.name}.txt"
 
     def create_environment(self, venv: Path) -> None:
-        run(find_uv_bin(), "venv", "--python", _python(self.python), venv)
+        run(find_uv_bin(), "venv", "--python", conda_python(self.python), venv)
         run(find_uv_bin(), "pip", "sync", "--python", venv, "--require-hashes", self.lock)
 
     def keystone_packages(self) -> Path:
@@ -81,7 +81,21 @@ RELEASES = (
 )
 
 
-def _python(version: str) -> Path:
+def run_self_contained_tests(venv: Path, folder: Path) -> None:
+    """Install the test tools into `folder`, so that they change nothing in the environment, and run the tests."""
+    pins = run(find_uv_bin(), "pip", "freeze", "--quiet", "--python", venv).splitlines()
+    (folder / "pins.txt").write_text("\n".join(pin for pin in pins if "==" in pin))
+    tools = ("pytest", "pytest-asyncio", "pytest-timeout", "pytest-xdist", "time-machine", "joserfc")
+    target = ("--target", folder / "tools", "--constraint", folder / "pins.txt")
+    run(find_uv_bin(), "pip", "install", "--python", venv, *target, *tools)
+
+    options = ("--confcutdir", AUTH_TESTS, "-p", "tests.delegation.releases.older_python", "-p", "no:cacheprovider")
+    files = [AUTH_TESTS / name for name in SELF_CONTAINED_TESTS]
+    environment = user_environment() | {"PYTHONPATH": str(folder / "tools")}
+    run(venv / "bin/python", "-m", "pytest", *options, "-W", "ignore", *files, cwd=ROOT, env=environment)
+
+
+def conda_python(version: str) -> Path:
     def install(folder: Path) -> None:
         assert shutil.which("micromamba"), f"Python {version} comes from conda-forge; install micromamba"
         run("micromamba", "create", "-y", "-p", folder, "--override-channels", "-c", "conda-forge", f"python={version}")

@@ -7,7 +7,7 @@ from asyncio import to_thread
 
 import pytest
 from tests.delegation.harness import HEAT, TRUST_DOMAIN
-from tests.delegation.releases.hosts import AUTH, AUTH_TESTS, EXTRAS, ROOT, SELF_CONTAINED_TESTS
+from tests.delegation.releases.hosts import AUTH, EXTRAS, ROOT, run_self_contained_tests
 from tests.real.keystone import PASSWORD
 from tests.real.process import poll
 from tests.real.spire import spire
@@ -66,15 +66,7 @@ def test_installation_changes_no_other_package(host):
 
 
 def test_self_contained_tests_pass(host, tmp_path):
-    venv, before = host
-    (tmp_path / "host.txt").write_text("\n".join(before))
-    tools = ("pytest", "pytest-asyncio", "pytest-timeout", "pytest-xdist", "time-machine", "joserfc")
-    target = ("--target", tmp_path / "tools", "--constraint", tmp_path / "host.txt")
-    run(find_uv_bin(), "pip", "install", "--python", venv, *target, *tools)
-    options = ("--confcutdir", AUTH_TESTS, "-p", "tests.delegation.releases.older_python", "-p", "no:cacheprovider")
-    files = [AUTH_TESTS / name for name in SELF_CONTAINED_TESTS]
-    environment = user_environment() | {"PYTHONPATH": str(tmp_path / "tools")}
-    run(venv / "bin/python", "-m", "pytest", *options, "-W", "ignore", *files, cwd=ROOT, env=environment)
+    run_self_contained_tests(host[0], tmp_path)
 
 
 async def test_tokens_from_the_workload_api_pass_the_middleware(host, agent, start, cloud, alice):
