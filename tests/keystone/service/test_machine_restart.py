@@ -71,6 +71,21 @@ async def test_ready_does_not_count_while_a_reconcile_from_the_outage_runs(env, 
     assert state_of(await env.keystone()).succeeds
 
 
+async def test_pending_verdict_is_waited_for(env):
+    async def changes(*_):
+        for reason in ("ProbePending", "AllChecksPassed", "NeverRead"):
+            patched = {"status": {"health": {"verdict": "Unknown", "reason": reason}}}
+            yield await env.client.patch(KIND.resource, env.key, patched, subresource="status")
+
+    await env.drive()
+    expected = await recovery.expected_resources(env.client)
+
+    with patch.object(recovery, "changes", changes):
+        assert await recovery.await_working(env.client, [], expected) == []
+
+    assert state_of(await env.keystone()).health.reason == "AllChecksPassed"
+
+
 async def test_interrupted_rollout_is_waited_for(env):
     await env.drive()
     env.pods_ready = False

@@ -40,8 +40,10 @@ async def await_working(client: Client, controllers: Collection[Controller], exp
                 await asyncio.sleep(_QUEUE_INTERVAL)
 
             async for _ in updates:
-                late = expected - {_resource(state) for state in await states(client, "") if state.succeeds}
-                if not late:
+                current = [state for state in await states(client, "") if _resource(state) in expected]
+                late = expected - {_resource(state) for state in current if state.succeeds}
+                awaits_verdict = any(state.health.blocks_success for state in current)
+                if not late and not awaits_verdict:
                     break
 
     return sorted(f"{kind} {key}" for kind, key in late)
