@@ -19,6 +19,7 @@ from moorage.apiserver.storage.store import Store
 MERGE = "application/merge-patch+json"
 NAMESPACED = "/api/v1/namespaces/default"
 CONFIG_MAPS = f"{NAMESPACED}/configmaps"
+PODS = f"{NAMESPACED}/pods"
 
 
 @dataclass

@@ -4,9 +4,7 @@ from typing import Any
 
 import pytest
 
-from .conftest import MERGE, NAMESPACED, Client
-
-PODS = f"{NAMESPACED}/pods"
+from .conftest import MERGE, PODS, Client
 
 
 def pod(name: str = "bare", **spec: Any) -> dict[str, Any]:

@@ -5,7 +5,8 @@ from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
-from tests.apiserver.conftest import CONFIG_MAPS, CRDS, MERGE, NAMESPACED, Client, config_map, crd
+import pytest
+from tests.apiserver.conftest import CONFIG_MAPS, CRDS, MERGE, NAMESPACED, PODS, Client, config_map, crd
 
 from moorage.apiserver.controllers.ttl import Expiry
 from moorage.apiserver.server import Server
@@ -41,6 +42,49 @@ async def test_foreground_deletion_waits_for_blocking_dependents(client: Client)
     await client.request("PATCH", f"{CONFIG_MAPS}/child", {"metadata": {"finalizers": None}}, media=MERGE)
     await client.until(f"{CONFIG_MAPS}/owner", lambda found: found.status == 404)
     assert (await client.request("GET", f"{CONFIG_MAPS}/child")).status == 404
+
+
+async def terminating_pod(client: Client, options: str = "", **meta: Any) -> str:
+    """Create a pod on a node, delete it with the default grace period, and return its path."""
+    spec = {"nodeName": "local", "containers": [{"name": "main", "image": "x"}]}
+    await client.create(PODS, {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a", **meta}, "spec": spec})
+    await client.request("DELETE", f"{PODS}/a{options}")
+    return f"{PODS}/a"
+
+
+@pytest.mark.parametrize(
+    ("meta", "subresource", "patch"),
+    [
+        pytest.param({}, "/status", {"status": {"phase": "Running"}}, id="status"),
+        pytest.param({}, "", {"metadata": {"labels": {"a": "b"}}}, id="label"),
+        pytest.param({"finalizers": ["test.example/hold"]}, "", {"metadata": {"finalizers": None}}, id="finalizer"),
+    ],
+)
+async def test_update_does_not_end_the_grace_period_of_a_pod(client, meta, subresource, patch):
+    path = await terminating_pod(client, **meta)
+
+    assert (await client.request("PATCH", path + subresource, patch, media=MERGE)).status == 200
+    assert (await client.request("GET", path)).status == 200
+
+    await client.request("DELETE", f"{path}?gracePeriodSeconds=0")
+    assert (await client.request("GET", path)).status == 404
+
+
+@pytest.mark.parametrize("policy", ["Foreground", "Orphan"])
+async def test_garbage_collector_does_not_end_the_grace_period_of_a_pod(client, policy):
+    path = await terminating_pod(client, f"?propagationPolicy={policy}")
+
+    found = await client.until(path, lambda found: "finalizers" not in found.body["metadata"])
+
+    assert found.status == 200
+
+
+async def test_pod_without_a_grace_period_goes_with_its_last_finalizer(client):
+    path = await terminating_pod(client, "?gracePeriodSeconds=0", finalizers=["test.example/hold"])
+
+    await client.request("PATCH", path, {"metadata": {"finalizers": None}}, media=MERGE)
+
+    assert (await client.request("GET", path)).status == 404
 
 
 async def test_dependent_with_a_wrong_owner_uid_is_collected(client: Client) -> None:

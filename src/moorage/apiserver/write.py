@@ -177,8 +177,12 @@ async def _finish_deletion(api: Api, edit: Edit, before: Entry, old: JsonObject,
 
 
 def finished(served: ServedType, obj: JsonObject) -> bool:
-    """Whether a terminating object has no finalizers left."""
-    if obj["metadata"].get("finalizers"):
+    """Whether a terminating object has no finalizers and no grace period left.
+
+    A pod's grace period ends only when its node deletes it again, after its containers have exited.
+    """
+    meta = obj["metadata"]
+    if meta.get("finalizers") or meta.get("deletionGracePeriodSeconds"):
         return False
     return not (served.resource == NAMESPACES and (obj.get("spec") or {}).get("finalizers"))
 

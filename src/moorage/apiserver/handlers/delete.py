@@ -129,23 +129,22 @@ def terminating(
         meta["finalizers"] = finalizers
     else:
         meta.pop("finalizers", None)
-    grace = _grace(served, old, options)
-    gone = grace == 0 and finished(served, obj)
+    _mark(api, served, obj, _grace(served, old, options))
+
+    gone = finished(served, obj)
     if gone and served.storage != "pods":
         return old, True
-    _mark(api, served, obj, grace)
     return obj, gone
 
 
 async def remove_finalizer(api: Api, served: ServedType, entry: Entry, finalizer: str) -> None:
-    """Remove one of the server's finalizers, and delete the object if it was the last. Raises Stale."""
+    """Remove one of the server's finalizers, and delete the object if nothing else holds it. Raises Stale."""
     obj = entry.parse()
     meta = obj["metadata"]
     meta["finalizers"] = [name for name in meta["finalizers"] if name != finalizer]
-    gone = not meta["finalizers"]
-    if gone:
+    if not meta["finalizers"]:
         del meta["finalizers"]
-    await api.commit(served, entry.key, obj, entry.rev, delete=gone)
+    await api.commit(served, entry.key, obj, entry.rev, delete=finished(served, obj))
 
 
 def _mark(api: Api, served: ServedType, obj: JsonObject, grace: int) -> None:
