@@ -91,7 +91,9 @@ def roles_step(project: str, access: Access) -> Step:
     message = f"neither the user nor their groups have a role{on_project(project)}"
     if access.assignments:
         message += f". They have {_describe(access.assignments)}"
-    return failed("roles", Reason.NO_ROLE, message, "Give one of the user's groups a role in spec.groups")
+
+    fix = "Give one of the user's groups a role in spec.groups, either of a KeystoneProject or of the backend"
+    return failed("roles", Reason.NO_ROLE, message, fix)
 
 
 def counts(assignment: Assignment, project: str, access: Access) -> bool:
