@@ -54,6 +54,7 @@ def grant_by_hand(large, project, group_id, role):
     large.cloud.admin("PUT", f"/projects/{id_of(project)}/groups/{group_id}/roles/{role_id}")
 
 
+@pytest.mark.timeout(3600)  # Keystone answers over 15,000 requests
 def test_review_lists_every_role_within_its_memory(site, large):
     """The provider has no authorization_ttl, so the departments' members are not seen."""
     truth = large.truth
