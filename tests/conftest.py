@@ -15,6 +15,7 @@ from urllib.parse import urlsplit
 import pytest
 import uvloop
 from hypothesis import settings
+from tests.samples import mark_cases_outside_samples
 
 from moorage.http.ssrf import FetchFailed, Guard
 
@@ -50,6 +51,8 @@ def pytest_asyncio_loop_factories(config, item):
 @pytest.hookimpl(tryfirst=True)  # before `-m` deselects
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Mark tests that use a real server, and run their files first, so that no worker ends on a slow one."""
+    mark_cases_outside_samples(items)
+
     for item in items:
         if E2E_FIXTURES.intersection(getattr(item, "fixturenames", ())):
             item.add_marker(pytest.mark.e2e)

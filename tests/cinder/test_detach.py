@@ -129,6 +129,7 @@ async def force_release(harness):
 
 
 @pytest.mark.parametrize("release", [remove_finalizer, remove_finalizer_and_reconcile, force_release])
+@pytest.mark.sample(1)
 async def test_a_recreated_backend_starts_only_after_the_earlier_removal_has_stopped(harness, release):
     harness.held.add(REMOVAL)
     await detach(harness)
@@ -219,7 +220,8 @@ async def about_to_detach(harness):
     await harness.client.delete(BACKEND, harness.key("rbd-a"))
 
 
-@pytest.mark.parametrize(("prepare", "least"), [(about_to_attach, 8), (about_to_rotate, 6), (about_to_detach, 10)])
+@pytest.mark.parametrize(("prepare", "least"), [(about_to_detach, 10), (about_to_attach, 8), (about_to_rotate, 6)])
+@pytest.mark.sample(1)
 async def test_a_crash_between_any_two_writes_converges(tmp_path, prepare, least):
     assert await every_crash_point(copies(tmp_path, prepare), Harness.drive, Harness.state) >= least
 

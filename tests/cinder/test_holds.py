@@ -65,6 +65,7 @@ async def force(harness, name, revision):
         ("vault", "rbd.pool", "typo"),
     ],
 )
+@pytest.mark.sample(5)
 async def test_failing_change_is_held_until_forced(harness, name, field, value):
     before = await harness.pod_inputs()
 

@@ -144,6 +144,7 @@ async def test_held_key_keeps_its_user_and_does_not_block_the_cinders_changes(ha
         ({"reason": "ServiceStarting", "heldBack": True}, "", "CephKeyHeldBack"),
     ],
 )
+@pytest.mark.sample(2)
 async def test_dead_service_gets_a_possible_repair_untested(harness, monkeypatch, diagnosis, rejected, reason):
     async def diagnose(_ctx, _pod, host):
         return Diagnosis.model_validate({"host": host, **diagnosis})

@@ -102,6 +102,7 @@ async def test_trial_covers_aes256k_keys(tmp_path, user):
 
 
 @pytest.mark.parametrize("is_forced", [False, True])
+@pytest.mark.sample(1)
 async def test_rejected_image_delays_no_other_edit(harness, is_forced):
     harness.failing.add(TRIAL)
     await declare(harness, NEXT)
@@ -118,6 +119,7 @@ async def test_rejected_image_delays_no_other_edit(harness, is_forced):
 
 
 @pytest.mark.parametrize(("tag", "service"), [(PATCHED, VOLUME), (NEXT, VOLUME), (NEXT, BACKUP)])
+@pytest.mark.sample(1)
 async def test_service_that_breaks_pauses_until_reverted(harness, tag, service):
     harness.held.add(service)
     await declare(harness, tag)
@@ -180,6 +182,7 @@ async def test_upgrade_completes_only_after_the_second_restart(harness):
 
 
 @pytest.mark.parametrize("step", ["cinder-db-sync", "cinder-scheduler", "cinder"])
+@pytest.mark.sample(1)
 async def test_refused_way_back_neither_reverts_nor_advances(harness, step):
     harness.held = {step}
     await declare(harness, NEXT)
@@ -196,6 +199,7 @@ async def test_refused_way_back_neither_reverts_nor_advances(harness, step):
 
 
 @pytest.mark.parametrize("unfinished", [(), ("cinder-db-migrate",)])
+@pytest.mark.sample(1)
 async def test_way_back_needs_the_annotation_from_the_data_migration_on(harness, unfinished):
     harness.held = set(unfinished)
     await declare(harness, NEXT)
@@ -213,6 +217,7 @@ async def test_way_back_needs_the_annotation_from_the_data_migration_on(harness,
 
 
 @pytest.mark.parametrize("step", ["cinder-db-sync", VOLUME, "cinder-db-migrate"])
+@pytest.mark.sample(1)
 async def test_upgrade_that_began_without_a_trial_finishes(harness, step):
     """Moorage 0.4.0 leaves neither the trial's Job nor the list of required services."""
     harness.held = {step}

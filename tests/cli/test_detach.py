@@ -206,6 +206,7 @@ async def test_machine_is_restored_after_its_directory_is_lost(data, moorage):
 
 
 @pytest.mark.e2e
+@pytest.mark.acceptance
 async def test_machine_is_restored_after_its_directory_is_moved_aside(data, moorage):
     moorage("up", "--detach", "--data", data)
     await start_pod(data)

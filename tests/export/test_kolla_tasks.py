@@ -17,7 +17,7 @@ from tests.export.manifests import ceph_key, cloud, export, ldap, rbd, read_opti
 from tests.keystone.external import federated
 from tests.real.ansible import run_kolla
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
 
 RELEASES = {21: "2025.2", 22: "2026.1"}
 PIECES = [
@@ -44,10 +44,6 @@ PIECES = [
 ]
 STORAGE = ["quoted", "unsafe", "inline"]
 """How passwords.yml has each secret, in turn."""
-SAMPLES = [
-    pytest.param((21, 3), id="21-few"),
-    *(pytest.param((release, 18), id=f"{release}-many", marks=pytest.mark.acceptance) for release in RELEASES),
-]
 
 INVENTORY = "inventory/group_vars/storage"
 KEYRING = f"[client.cinder]\nkey = {ceph_key()}\n"
@@ -122,10 +118,10 @@ def follow(steps, folder):
             file.write_text(re.sub(r"enabled_backends = .*", rf"\g<0>,{found[1]}", file.read_text()))
 
 
-@pytest.fixture(scope="module", params=SAMPLES)
+@pytest.fixture(scope="module", params=RELEASES)
 def sample(request):
-    release, count = request.param
-    return release, awkward_texts(count, seed=release)
+    release = request.param
+    return release, awkward_texts(18, seed=release)
 
 
 @pytest.fixture

@@ -15,6 +15,7 @@ pytestmark = [pytest.mark.integration, pytest.mark.slow]
 
 @pytest.mark.parametrize("site", SITES)
 @pytest.mark.parametrize("examples", [4, pytest.param(150, marks=[pytest.mark.soak, pytest.mark.timeout(3600)])])
+@pytest.mark.sample(2)
 def test_random_steps(site, examples):
     """Shrinking would take many minutes, and the sequences are short."""
     limits = settings(

@@ -65,6 +65,7 @@ def test_every_kind_and_reference_is_covered_or_exempt(kind):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("subject", "fault"), scenarios(SUBJECTS), indirect=["subject"])
+@pytest.mark.sample(34)
 async def test_edit_during_a_fault(subject, fault):
     served = await subject.served()
     access = await subject.access()
@@ -99,6 +100,7 @@ async def test_edit_during_a_fault(subject, fault):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("subject", "fault"), scenarios(SUBJECTS), indirect=["subject"])
+@pytest.mark.sample(34)
 async def test_deletion_during_a_fault(subject, fault):
     has_data = Guarantee.DATA not in subject.exempt
     data = await subject.data() if has_data else None

@@ -38,6 +38,7 @@ def admin_login(shell, password):
     return json.loads(post(shell, "auth/tokens", body).splitlines()[-1])
 
 
+@pytest.mark.acceptance
 def test_one_file_onboards_a_team_and_the_review_shows_it(shell):
     login = LOGIN.replace('"delivery"', '"ship_crew"')
     shell(f"{README}moorage init project --name ship_crew --out ~/cloud\nmoorage apply --wait -f ~/cloud")
@@ -48,6 +49,15 @@ def test_one_file_onboards_a_team_and_the_review_shows_it(shell):
     assert "cloud/project-ship-crew.yaml" in shell(f"OS_CLIENT_CONFIG_FILE=moorage-clouds.yaml {review}")
 
 
+def test_readme_login_survives_a_restore(shell):
+    fry = user_of(shell(START))
+    assert (fry["name"], fry["domain"]["name"]) == ("fry", "planetexpress")
+
+    shell(f"moorage backup backup.tar.gz\n{STOP}moorage restore backup.tar.gz --data restored")
+    assert user_of(shell(f"{UP} --data restored\n{LOGIN}")) == fry
+
+
+@pytest.mark.acceptance
 def test_readme_login_survives_a_repeat_a_restart_and_a_restore(shell):
     own_clouds = shell.home / "clouds.yaml"
     own_clouds.write_text("clouds: {prod: {}}")

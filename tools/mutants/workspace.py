@@ -18,6 +18,8 @@ _COPIED = {"src": "src", "packages/moorage-auth/src": "src", "tests": "tests", "
 """mutmut imports only from `src`."""
 _PLUGINS = ("pytest_asyncio.plugin", "pytest_timeout", "time_machine")
 """Each mutant starts pytest anew, so it loads only these."""
+_LOCAL_TESTS = "not (e2e or conformance or soak) and (sample or not acceptance)"
+"""Every case of a sampled test is included, because each may be the only one for a guard."""
 _CAUGHT = {1, 3, 36, -24, 24, 152, 255}
 """The exit codes of a failed test, and of a mutant that never ends."""
 _SURVIVED = {0, 33}
@@ -75,7 +77,7 @@ def _prepare(folder: Path, module: Path, tests: list[str]) -> None:
     options.append("--override-ini=tmp_path_retention_count=100000")  # or two workers race to delete old folders
     settings = {
         "source_paths": [str(module)],
-        "pytest_add_cli_args_test_selection": ["-m=not (e2e or conformance or acceptance or soak)", *tests],
+        "pytest_add_cli_args_test_selection": [f"-m={_LOCAL_TESTS}", *tests],
         "pytest_add_cli_args": [*options, *(f"-p{plugin}" for plugin in _PLUGINS)],
         "do_not_mutate_patterns": [r"(?i)\b_?log\.(debug|info|warning|error)\("],
         "timeout_constant": 5,

@@ -144,6 +144,7 @@ class TestState30WithOIDC(Defaults):
     site_class, source_class = StateWithApache30, PlainOIDC
 
 
+@pytest.mark.acceptance
 class TestState30WithSAML(Defaults):
     site_class, source_class = StateWithApache30, PlainSAML
 

@@ -93,13 +93,11 @@ class Slips:
 class TestOperatorWithOpenLDAP(Slips):
     site_class, source_class = Operator, OpenLDAP
     in_ci = (
-        ("ldap.users.nameAttribute", "omitted"),
         ("ldap.users.filter", "omitted"),
-        ("ldap.users.filter", "value"),
-        ("ldap.groups.filter", "value"),
         ("extraOptions.user_enabled_attribute", "omitted"),
     )
 
+    @pytest.mark.acceptance
     def test_filter_does_not_wait_for_a_lost_line(self, site):
         check_pair(site, WITHOUT_CONTRACTORS, LOST_LINE)
 

@@ -69,6 +69,7 @@ async def test_directory_users_log_in_at_both_replicas(env: Cloud) -> None:
     assert (await env.login("leela", "fry")).status == 401
 
 
+@pytest.mark.acceptance
 async def test_simultaneous_logins_succeed(env: Cloud, database: MariaDb) -> None:
     assert database.sql("SELECT @@innodb_snapshot_isolation").strip() == "1"
     assert await simultaneous_logins(env, database) == {201: 200, 401: 25}

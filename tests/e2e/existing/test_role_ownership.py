@@ -136,6 +136,7 @@ def site(in_use, tmp_path):
     assert released == held
 
 
+@pytest.mark.acceptance
 def test_every_kind_is_imported_revoked_and_granted(site):
     for domain in GROUPS:
         for scope in ("project/p0", "domain/corp", "domain/acme"):

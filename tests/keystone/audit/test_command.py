@@ -127,6 +127,7 @@ def test_rule_of_unknown_format_is_skipped(fake, audit):
 
 
 @pytest.mark.slow
+@pytest.mark.acceptance
 def test_requests_stop_growing_at_the_limits(fake, audit):
     counts = []
     for users in (MAX_ADMINISTRATORS + 1, MAX_ADMINISTRATORS):

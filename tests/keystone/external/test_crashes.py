@@ -50,6 +50,7 @@ async def check(tmp_path, prepare):
 
 @pytest.mark.parametrize("step", STEPS)
 @pytest.mark.parametrize("domain", [DELETE, {"mode": "Adopt"}], ids=["manage", "adopt"])
+@pytest.mark.sample(2)
 async def test_api_backend_converges(tmp_path, domain, step):
     async def prepare(env):
         if domain != DELETE:
@@ -74,6 +75,7 @@ async def test_file_backend_converges(tmp_path, step):
 
 
 @pytest.mark.parametrize("step", ["attach", "change", "detach"])
+@pytest.mark.sample(1)
 async def test_federated_backend_converges(tmp_path, step):
     async def prepare(env):
         env.cloud.redirect = PROVIDER

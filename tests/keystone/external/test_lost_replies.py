@@ -134,6 +134,7 @@ SCENARIOS = [
 
 
 @pytest.mark.parametrize(("scenario", "required_writes"), SCENARIOS)
+@pytest.mark.sample(3)
 async def test_lost_reply_changes_no_outcome(tmp_path, scenario, required_writes):
     writes, expected = await run(tmp_path / "undisturbed", scenario)
     assert writes

@@ -79,6 +79,7 @@ async def force_rollouts(env):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.sample(3)
 async def test_a_history_writes_what_was_planned(env, seed):
     rng = random.Random(seed)
     adopted = set()

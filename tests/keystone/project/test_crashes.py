@@ -54,6 +54,7 @@ async def snapshot(teams):
 
 
 @pytest.mark.parametrize("step", [create, adopt, edit, retain, delete, restore])
+@pytest.mark.sample(3)
 async def test_project_converges(tmp_path, step):
     numbers = count()
 

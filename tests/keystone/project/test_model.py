@@ -67,6 +67,7 @@ def check(teams, team):
 @pytest.mark.parametrize(
     "seed", [pytest.param(seed, marks=pytest.mark.slow if seed < 3 else pytest.mark.soak) for seed in range(40)]
 )
+@pytest.mark.sample(1)
 async def test_cloud_follows_the_files(teams, seed):
     rng = random.Random(seed)
     model = [Team(file, file) for file in TEAMS]

@@ -109,7 +109,8 @@ def described(row):
     return f"{person['name']}@{person['domain']}", row["role"]["name"], f"{scope['kind']} {place}"
 
 
-@pytest.mark.parametrize("seed", [0, 1, *(pytest.param(seed, marks=pytest.mark.acceptance) for seed in range(2, 10))])
+@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.sample(1)
 def test_plan_equals_the_difference_between_two_reviews(site, seed):
     (site.folder / "before.json").write_text(json.dumps(site.json_of("keystone review")))
     site.edit(random.Random(seed))

@@ -74,6 +74,7 @@ async def test_state_moves_to_a_clone_and_back(site, command, roles):
 
 
 @pytest.mark.parametrize("backend", [directory, provider, on_system, owning])
+@pytest.mark.sample(2)
 async def test_restored_role_is_revoked_again(site, backend):
     await site.apply(backend("member"))
     backup = back_up(site)

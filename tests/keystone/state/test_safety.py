@@ -159,6 +159,7 @@ def snapshot(site):
         pytest.param(directory("member"), directory("member"), "delete", id="delete"),
     ],
 )
+@pytest.mark.sample(1)
 async def test_next_run_finishes_a_killed_one(tmp_path, before, after, command):
     results = []
     for allowed in count():

@@ -50,6 +50,7 @@ STEPS: tuple[Step, ...] = (
 
 
 @pytest.mark.parametrize("step", STEPS, ids=lambda step: step.__name__)
+@pytest.mark.sample(8)
 async def test_recovers_from_every_crash_point(tmp_path: Path, step: Step) -> None:
     assert await every_crash_point(harness_factory(tmp_path, step), drive, state) >= 2
 

@@ -27,6 +27,7 @@ STEPS: tuple[Step, ...] = (
 
 @pytest.mark.case("PIDX3")
 @pytest.mark.parametrize("step", STEPS, ids=lambda step: step.__name__)
+@pytest.mark.sample(3)
 async def test_recovers_from_every_lost_response(tmp_path: Path, step: Step) -> None:
     fresh_harness = harness_factory(tmp_path, step)
     async with fresh_harness() as env:

@@ -51,6 +51,7 @@ async def ready_statuses(env: Harness, *names: str) -> list[str]:
     ],
     ids=["client refused", "client forbidden", "secret refused", "list forbidden", "key refused"],
 )
+@pytest.mark.sample(2)
 async def test_permanent_error_is_retried_at_most_once_a_minute(
     env: Harness, method: str, path: str, status: int, code: str
 ) -> None:
@@ -82,6 +83,7 @@ async def test_edited_resource_is_retried_immediately(env: Harness) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("outage", [2.0, 60.0, 3600.0])
+@pytest.mark.sample(1)
 async def test_recovers_within_seconds_of_an_outage(env: Harness, outage: float) -> None:
     async with running(env) as clock:
         for name in ("one", "two", "three"):

@@ -56,6 +56,7 @@ async def _until_done(env: Harness, ctx: ReconcileContext) -> None:
 
 
 @pytest.mark.parametrize("step", [nothing, edited, renamed, deleted], ids=lambda step: step.__name__)
+@pytest.mark.sample(2)
 async def test_every_crash_point_converges(tmp_path: Path, step: Step) -> None:
     count = 0
 

@@ -229,6 +229,7 @@ def _forget_cached_objects(ctx: Any) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.acceptance
 async def test_thousand_role_assignments_are_observed_with_forty_requests(env: Harness) -> None:
     shared = env.stub.add("shared")
     for n in range(32):

@@ -88,6 +88,7 @@ def _assert_sanitized(text: str, whole: str, *tokens: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("body", BODIES)
+@pytest.mark.sample(1)
 async def test_keystone_errors_are_quoted_as_one_bounded_redacted_line(env: Harness, body: str) -> None:
     await env.oidc()
     events: list[Event] = []

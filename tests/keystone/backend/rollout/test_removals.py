@@ -370,6 +370,7 @@ def logins(item):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
+@pytest.mark.sample(1)
 def test_random_edit_adds_no_access_and_changes_no_id(seed):
     draw = random.Random(seed)
     intersections = 0
@@ -416,6 +417,7 @@ def translated(rules, draw):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
+@pytest.mark.sample(1)
 def test_random_rules_for_another_provider_lock_nobody_out(seed):
     draw = random.Random(seed)
 
