@@ -9,6 +9,8 @@ from tests.cluster.cluster import SYSTEM, eventually
 from tests.cluster.delegation import HOST, SPIFFE_FILES, WORKLOAD, Delegation
 from tests.cluster.releases import install_release
 
+from moorage.demo.example_files import with_passwords
+
 NAMESPACE = "moorage-test-released"
 BACKEND = "keystoneidentitybackend/planetexpress"
 DELEGATION_SERVICE = {
@@ -25,7 +27,7 @@ def deploy_example(cluster, tree, directory):
     """Deploy a release's Keystone and LDAP backend. The Jobs of 0.1.0 have no resources, so there is no quota yet."""
     cluster.create_namespace(NAMESPACE, quota=None)
     for file in sorted((tree / "examples/keystone-ldap").glob("*.yaml")):
-        text = file.read_text().replace("repository: ", f"repository: {cluster.registry}/")
+        text = with_passwords(file.read_text()).replace("repository: ", f"repository: {cluster.registry}/")
         documents = yaml.safe_load_all(text.replace("ldap://127.0.0.1:10389", directory.url))
         wanted = [item for item in documents if item["kind"] != "Namespace"]
         # 0.1.0 reports ready before the API server trusts its webhook.
@@ -85,7 +87,8 @@ def test_users_and_tokens_survive_an_upgrade_from_the_first_release(cluster, dir
         ("72ea0cd", 90, True),
         ("5ec033f", 90, True),
         ("48cd4ac", 90, True),
-        pytest.param("d236467", 90, True, id="latest"),
+        ("d236467", 90, True),
+        pytest.param("878fffff", 0, False, id="latest"),
     ],
 )
 def test_tokens_grants_and_revocations_survive_an_upgrade(

@@ -9,5 +9,6 @@ COMMITS = {
     "0.6.0": "5ec033f",
     "0.7.0": "48cd4ac",
     "0.8.0": "d236467",
+    "0.9.0": "878fffff",
 }
 RELEASES = tuple(COMMITS)

@@ -3,7 +3,7 @@
 import pytest
 from tests.compatibility.interface import CATEGORIES, ROOT, recorded
 
-REMOVED = {"crd Cinder.spec.delegation.resolveTokens", "crd KeystoneIdentityBackend.status.accepted.forced"}
+REMOVED = set()
 """Lines of the record that were removed on purpose. Each needs an upgrade step in the changelog."""
 
 

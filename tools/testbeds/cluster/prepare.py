@@ -25,7 +25,7 @@ HOME = Path(os.environ["CLUSTER_HOME"])
 REGISTRY = os.environ["REGISTRY"]
 BASE = "localhost/moorage-test/debian:{suite}"
 PYTHON_BASE = "localhost/moorage-test/python:3.14"
-RELEASES = ("b078949", "1aa9512", "c38b39f", "681f8c6", "72ea0cd", "5ec033f", "48cd4ac", "d236467")
+RELEASES = ("b078949", "1aa9512", "c38b39f", "681f8c6", "72ea0cd", "5ec033f", "48cd4ac", "d236467", "878fffff")
 
 
 def build_base(builder: Builder, suite: str) -> None:
