@@ -46,11 +46,8 @@ FAILURES_IN_THE_PAGES = [
     ("moorage apply -f cloud --os-cloud production --state cloud.state --out files", 1),
 ]
 """Every other command must succeed with the old wheel, because two broken runs would also be equal."""
-CORRECTED_RESULTS = {
-    f"moorage get idbackend -A -o json: .items[0].{settings}.extraOptions.pool_connection_lifetime is missing"
-    for settings in ("spec", "status.accepted.settings")
-}
-"""Each needs an entry in the changelog."""
+CORRECTED_RESULTS = set()
+"""Differences that are intended. Each needs an entry in the changelog."""
 
 
 @pytest.fixture(scope="module")
@@ -185,7 +182,7 @@ def offline_commands(release):
 
     for layout in LAYOUTS:
         for name in ("keystone-ldap", "cinder-backends/nfs.yaml"):
-            yield f"moorage export examples/{name} --layout {layout} --out exported/{layout}/{name}"
+            yield f"moorage export examples/{name} --layout {layout} --new-cloud --out exported/{layout}/{name}"
 
     yield "moorage lint --strict --prune --old examples/keystone-oidc examples/keystone-ldap"
     yield "moorage lint missing.yaml"
@@ -193,8 +190,6 @@ def offline_commands(release):
 
 
 def test_offline_commands(shells, release):
-    shells[1].replacements = {"moorage export": "moorage export --new-cloud"}  # an upgrade step of the changelog
-
     def journey(shell):
         for command in offline_commands(release):
             shell.record(f"{command} -o json")
