@@ -18,6 +18,8 @@ from tests.real.directory import slapd
 from tests.real.wheels import build_wheel, run
 from uv import find_uv_bin
 
+from moorage.demo.example_files import with_passwords
+
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(2400)]
 
 GUIDES = (
@@ -55,6 +57,9 @@ def release(tmp_path_factory):
     folder = tmp_path_factory.mktemp("release")
     run("git", "archive", "--output", folder / "release.tar", COMMITS[RELEASES[-1]], cwd=ROOT)
     run("tar", "-xf", "release.tar", cwd=folder)
+
+    for file in folder.glob("examples/*/*.yaml"):
+        file.write_text(with_passwords(file.read_text()))
     return folder
 
 
