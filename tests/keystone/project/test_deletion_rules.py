@@ -11,7 +11,8 @@ from moorage.core.outcome import Waiting
 from moorage.keystone.backend.settings.reference import API_NOT_READY, NO_CREDENTIAL, NO_KEYSTONE
 from moorage.keystone.backend.settings.render_inputs import Fault
 from moorage.keystone.project.decide_deletion import deletion_step, held_deletion
-from moorage.keystone.project.state import Contents, DeleteProject, ProjectState, RoleReport, UpdateProject
+from moorage.keystone.project.services.state import Contents
+from moorage.keystone.project.state import DeleteProject, ProjectState, RoleReport, UpdateProject
 from moorage.keystone.types.project import KIND
 from moorage.openstack.identity.projects import Project
 from moorage.runtime.spec import Event, Finalized

@@ -1,34 +1,21 @@
 """Default and validate a KeystoneProject, without connecting to its Keystone."""
 
-import re
 from collections.abc import Iterator
 from typing import Final
 
 from moorage.core.invisible import has_invisible
 from moorage.core.meta import JsonObject, key_of, text_at
-from moorage.core.spelling import did_you_mean
 from moorage.keystone.backend.settings.reference import keystone_id
-from moorage.keystone.types.project import KIND, MAX_NAME_LENGTH, KeystoneProject, Quotas, Service, Spec
+from moorage.keystone.types.project import KIND, MAX_NAME_LENGTH, KeystoneProject, Quotas, Spec
 from moorage.openstack.identity.administrators import CLOUD_WIDE_ROLES, RESERVED_PROJECTS
 from moorage.runtime.validation import validate_model, with_defaults
 from moorage.schema.fielderror import FieldError, duplicate, forbidden, invalid, required
 from moorage.schema.review import Admission, Review, Verdict
 
-_MAX_LIMIT: Final = 2**31 - 1
+from .services.admission import check_quotas
+
 _MAX_CHARACTER: Final = "\uffff"
 """Keystone's tables in MySQL store at most three bytes per character."""
-
-_QUOTA_KEYS: Final[dict[Service, tuple[str, ...]]] = {
-    "volume": ("backup_gigabytes", "backups", "gigabytes", "groups", "per_volume_gigabytes", "snapshots", "volumes"),
-    "compute": ("cores", "instances", "key_pairs", "metadata_items", "ram", "server_group_members", "server_groups"),
-    "network": (
-        "address_group", "address_scope", "endpoint_group", "firewall_group", "firewall_policy", "firewall_rule",
-        "floatingip", "ikepolicy", "ipsec_site_connection", "ipsecpolicy", "network", "port", "rbac_policy", "router",
-        "router_routes", "security_group", "security_group_rule", "subnet", "subnetpool", "trunk", "vpnservice",
-    ),
-}  # fmt: skip
-"""The keys that Cinder, Nova and Neutron know. The controller also checks each against the running service."""
-_PER_VOLUME_TYPE: Final = re.compile(r"(gigabytes|snapshots|volumes)_.+")
 
 
 def default(obj: JsonObject) -> JsonObject:
@@ -44,7 +31,7 @@ def validate(review: Review) -> Verdict:
             *_check_unique(review),
             *_check_deletion(project.spec),
             *_check_groups(project.spec),
-            *_check_quotas(project.spec.quotas or Quotas()),
+            *check_quotas(project.spec.quotas or Quotas()),
             *_check_volume_types(project.spec),
         ],
     )
@@ -112,32 +99,9 @@ def _check_groups(spec: Spec) -> Iterator[FieldError]:
                 yield forbidden(f"{path}.roles[{position}]", why)
 
 
-def _check_quotas(quotas: Quotas) -> Iterator[FieldError]:
-    for service, limits in quotas.by_service.items():
-        for key, limit in limits.items():
-            path = f"spec.quotas.{service}[{key}]"
-            if not _is_known_quota(service, key):
-                known = _known_quotas(service)
-                hint = did_you_mean(key, known.split(", "))
-                yield forbidden(
-                    path, f"is not a {service} quota{f'; {hint}' if hint else '.'} The known ones are {known}"
-                )
-            elif not -1 <= limit <= _MAX_LIMIT:
-                yield invalid(path, limit, f"must be from 0 to {_MAX_LIMIT}, or -1 for no limit")
-
-
 def _check_volume_types(spec: Spec) -> Iterator[FieldError]:
     for index, name in enumerate(spec.volume_types or ()):
         yield from _check_text(f"spec.volumeTypes[{index}]", name)
-
-
-def _is_known_quota(service: Service, key: str) -> bool:
-    return key in _QUOTA_KEYS[service] or (service == "volume" and bool(_PER_VOLUME_TYPE.fullmatch(key)))
-
-
-def _known_quotas(service: Service) -> str:
-    per_type = ("gigabytes_TYPE", "snapshots_TYPE", "volumes_TYPE") if service == "volume" else ()
-    return ", ".join((*_QUOTA_KEYS[service], *per_type))
 
 
 ADMISSION: Final = Admission(KIND, default, validate, meets=_place)

@@ -11,12 +11,11 @@ from moorage.runtime.spec import Event
 
 from .cloud import Cloud
 from .decide_deletion import deletes_project
-from .decide_services import POLL
 from .lookup import INVENTORY, Inventory
-from .observe import unavailable
-from .services.quotas import set_quota
-from .services.volume_types import toggle_access
-from .state import CreateProject, DeleteProject, Plan, ProjectState, Services, SetQuota, SetTypeAccess, UpdateProject
+from .services.apply import apply_to_service
+from .services.decide import POLL
+from .services.state import SetQuota, SetTypeAccess
+from .state import CreateProject, DeleteProject, Plan, ProjectState, UpdateProject
 
 
 async def apply(ctx: ReconcileContext, state: ProjectState, plan: Plan) -> ProjectState:
@@ -25,11 +24,7 @@ async def apply(ctx: ReconcileContext, state: ProjectState, plan: Plan) -> Proje
     ctx.wrote()
 
     if isinstance(plan, SetQuota | SetTypeAccess):
-        state = await (
-            _set_quota(state, cloud, plan) if isinstance(plan, SetQuota) else _set_access(state, cloud, plan)
-        )
-        cloud.reads.update(state.resource.key, state.services)
-        return state
+        return await apply_to_service(state, cloud, plan)
 
     try:
         match plan:
@@ -48,10 +43,6 @@ def _inventory(cloud: Cloud) -> Inventory:
     return inventory
 
 
-def _with_event(state: ProjectState, reason: str, message: str) -> ProjectState:
-    return replace(state, events=(*state.events, Event("Normal", reason, message)))
-
-
 def _with_project(state: ProjectState, cloud: Cloud, project: Project) -> ProjectState:
     _inventory(cloud).note(project)
     return replace(state, found=project)
@@ -65,9 +56,8 @@ async def _create(state: ProjectState, cloud: Cloud, plan: CreateProject) -> Pro
         raise
 
     cloud.reads.forget(state.resource.key)
-    state = _with_event(
-        _with_project(state, cloud, project), "ProjectCreated", f"created {state.label} (id {project.id})"
-    )
+    state = _with_project(state, cloud, project)
+    state = state.with_event("ProjectCreated", f"created {state.label} (id {project.id})")
 
     if lost := state.resource.status.project_id:
         why = f"someone deleted the project with id {lost}. The new project has none of its data"
@@ -86,7 +76,7 @@ async def _update(state: ProjectState, cloud: Cloud, plan: UpdateProject) -> Pro
     state = _with_project(state, cloud, project)
     if ignored := [name for name, value in plan.changes.items() if not _has(project, name, value)]:
         return replace(state, failure=Failed("WriteFailed", f"Keystone did not apply {', '.join(ignored)}"))
-    return _with_event(state, "ProjectUpdated", f"set {', '.join(plan.changes)} of {state.label}")
+    return state.with_event("ProjectUpdated", f"set {', '.join(plan.changes)} of {state.label}")
 
 
 def _has(project: Project, name: str, value: object) -> bool:
@@ -104,44 +94,5 @@ async def _delete(ctx: ReconcileContext, state: ProjectState, cloud: Cloud) -> P
 
     await cloud.identity.projects.delete(state.found.id)
     _inventory(cloud).discard(state.found.id)
-    state = _with_event(state, "ProjectDeleted", f"deleted {state.label} (id {state.found.id})")
+    state = state.with_event("ProjectDeleted", f"deleted {state.label} (id {state.found.id})")
     return replace(state, found=None, contents=None)
-
-
-async def _set_quota(state: ProjectState, cloud: Cloud, plan: SetQuota) -> ProjectState:
-    assert state.found is not None
-    services = state.services or Services()
-    quota = plan.quota
-
-    try:
-        limits = await set_quota(cloud, quota, state.found.id, plan.limits)
-    except IdentityError as error:
-        fault = replace(unavailable(quota.endpoint, error), keep=False)
-        return replace(state, services=replace(services, quota_faults={**services.quota_faults, quota.service: fault}))
-
-    if ignored := [key for key, limit in plan.limits.items() if limits.get(key) != limit]:
-        why = f"{quota.endpoint} did not apply {', '.join(ignored)}. If it uses unified limits, set those instead"
-        fault = Waiting("QuotaNotApplied", why, after=POLL * 10)
-        return replace(state, services=replace(services, quota_faults={**services.quota_faults, quota.service: fault}))
-
-    changed = replace(quota, limits={**quota.limits, **plan.limits})
-    services = replace(services, quotas=tuple(changed if item is quota else item for item in services.quotas))
-    values = ", ".join(f"{key} from {quota.limits[key]} to {limit}" for key, limit in plan.limits.items())
-    return _with_event(replace(state, services=services), "QuotaChanged", f"changed {values} in {quota.endpoint}")
-
-
-async def _set_access(state: ProjectState, cloud: Cloud, plan: SetTypeAccess) -> ProjectState:
-    assert state.found is not None
-    services = state.services or Services()
-    access = plan.access
-
-    try:
-        await toggle_access(cloud, access, state.found.id)
-    except IdentityError as error:
-        fault = replace(unavailable(access.endpoint, error), keep=False)
-        return replace(state, services=replace(services, type_fault=fault))
-
-    changed = replace(access, has_access=not access.has_access)
-    services = replace(services, types=tuple(changed if item is access else item for item in services.types))
-    reason, verb = ("VolumeTypeGranted", "granted") if changed.has_access else ("VolumeTypeRevoked", "revoked")
-    return _with_event(replace(state, services=services), reason, f"{verb} access to volume type {access.name!r}")

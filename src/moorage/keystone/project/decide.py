@@ -13,7 +13,7 @@ from moorage.runtime.spec import Finalized
 
 from . import markers
 from .decide_deletion import deletion_step
-from .decide_services import POLL, declared_keys, joined, quota_step, type_step
+from .services.decide import POLL, declared_keys, joined, quota_step, type_step
 from .state import CreateProject, Plan, ProjectState, UpdateProject
 
 type RuleResult = Plan | Outcome | None

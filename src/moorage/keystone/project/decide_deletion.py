@@ -10,7 +10,7 @@ from moorage.keystone.types.project import KeystoneProject
 from moorage.runtime.spec import Event, Finalized
 
 from . import markers
-from .decide_services import POLL
+from .services.decide import POLL
 from .state import DeleteProject, Plan, ProjectState, UpdateProject
 
 DELETING: Final = "Deleting"

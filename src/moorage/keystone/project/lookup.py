@@ -18,8 +18,8 @@ from moorage.openstack.identity.projects import Project
 from . import markers
 from .cloud import SHARED_FOR, Cloud
 from .decide import attribute_changes
-from .decide_services import POLL
 from .indices import BY_PROJECT_ID
+from .services.decide import POLL
 from .state import ProjectState
 
 INVENTORY: Final = "inventory"

@@ -19,20 +19,17 @@ from moorage.keystone.backend.settings.project_roles import (
 from moorage.keystone.backend.settings.reference import NO_KEYSTONE, keystone_id, keystone_key, keystone_type
 from moorage.keystone.backend.settings.render_inputs import Fault
 from moorage.keystone.types.backend import KIND as BACKEND
-from moorage.keystone.types.project import KIND, PROJECT_READY, KeystoneProject, Service
-from moorage.openstack.catalog import Endpoint
+from moorage.keystone.types.project import KIND, PROJECT_READY
 from moorage.openstack.identity.errors import IdentityError
 from moorage.runtime.context import ReconcileContext
 
 from .cloud import FRESH_FOR, SHARED_FOR, AllReads, Cloud, cloud_of
 from .decide import attribute_changes, is_recorded, uses_services
 from .decide_deletion import deletes_project, retention_changes
-from .decide_services import POLL, declared_limits, removed_keys
 from .lookup import with_project
 from .services.contents import contents_of
-from .services.quotas import APIS, read_quota
-from .services.volume_types import read_types
-from .state import BACKEND_NOT_FOUND, ProjectState, Quota, RoleReport, Services
+from .services.observe import read_services
+from .state import BACKEND_NOT_FOUND, ProjectState, RoleReport
 
 SERVICES_CHECKED_EVERY: Final = timedelta(minutes=5)
 """The services have no list of all projects' quotas, so each check costs one request per project and service."""
@@ -118,56 +115,6 @@ async def _with_other_services(state: ProjectState, cloud: Cloud, *, is_edited: 
     services = await cloud.shared(
         resource.key,
         SERVICES_CHECKED_EVERY if is_settled else FRESH_FOR,
-        lambda: _read_services(cloud, resource, project.id, SHARED_FOR if is_settled else FRESH_FOR),
+        lambda: read_services(cloud, resource, project.id, SHARED_FOR if is_settled else FRESH_FOR),
     )
     return replace(state, services=services)
-
-
-async def _read_services(cloud: Cloud, resource: KeystoneProject, project: str, max_age: timedelta) -> Services:
-    catalog = await cloud.endpoints(max_age)
-
-    quotas: list[Quota] = []
-    faults: dict[Service, Waiting] = {}
-    for service, limits in declared_limits(resource).items():
-        removed = removed_keys(resource, service)
-        endpoints = [item for item in catalog if item.type == APIS[service].type] if limits or removed else []
-        if limits and not endpoints:
-            faults[service] = _absent(service)
-
-        for endpoint in endpoints:
-            try:
-                quotas.append(await read_quota(cloud, service, endpoint, project, removed))
-            except IdentityError as error:
-                faults[service] = unavailable(endpoint, error)
-
-    services = Services(tuple(quotas), faults)
-    return await _with_types(services, cloud, resource, project, max_age)
-
-
-async def _with_types(
-    services: Services, cloud: Cloud, resource: KeystoneProject, project: str, max_age: timedelta
-) -> Services:
-    names = resource.applied.volume_types
-    if not names:
-        return services
-
-    endpoints = [item for item in await cloud.endpoints(max_age) if item.type == APIS["volume"].type]
-    if not endpoints and resource.spec.volume_types:
-        return replace(services, type_fault=_absent("volume"))
-
-    for endpoint in endpoints:
-        try:
-            services = replace(
-                services, types=(*services.types, *await read_types(cloud, endpoint, project, names, max_age))
-            )
-        except IdentityError as error:
-            return replace(services, type_fault=unavailable(endpoint, error))
-    return services
-
-
-def _absent(service: Service) -> Waiting:
-    return Waiting("ServiceNotInCatalog", f"Keystone's catalog has no {APIS[service].type} service", after=POLL / 3)
-
-
-def unavailable(endpoint: Endpoint, error: IdentityError) -> Waiting:
-    return Waiting("ServiceUnavailable", f"{endpoint} cannot be used: {error.why}", after=POLL / 2, keep=True)

@@ -16,7 +16,7 @@ from moorage.runtime.spec import Event, Report
 
 from .decide import RECORDING, RuleResult, project_step, role_step, service_steps
 from .decide_deletion import DELETING, held_deletion
-from .decide_services import declared_keys, managed_keys, managed_types
+from .services.decide import declared_keys, managed_keys, managed_types
 from .state import BACKEND_NOT_FOUND, ProjectState
 
 _NO_PROJECT: Final = "ProjectNotReady"

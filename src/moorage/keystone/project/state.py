@@ -1,62 +1,22 @@
 """The observed state of a KeystoneProject, and the plans that change it."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from moorage.core.conditions import Condition
 from moorage.core.outcome import Failed, Stalled, Waiting
 from moorage.keystone.backend.settings.render_inputs import Fault
-from moorage.keystone.types.project import KeystoneProject, ProjectGroup, Service
+from moorage.keystone.types.project import KeystoneProject, ProjectGroup
 from moorage.openstack.identity.projects import Project
 from moorage.runtime.spec import Event
 
-if TYPE_CHECKING:
-    from moorage.openstack.catalog import Endpoint
+from .services.state import Contents, Services, SetQuota, SetTypeAccess
 
+if TYPE_CHECKING:
     from .cloud import Cloud
 
 BACKEND_NOT_FOUND: Final = "BackendNotFound"
-
-
-@dataclass(frozen=True, slots=True)
-class Quota:
-    """A project's limits in one service of one region. `defaults` has only the keys that are to be reset."""
-
-    service: Service
-    endpoint: Endpoint
-    limits: Mapping[str, int]
-    used: Mapping[str, int]
-    defaults: Mapping[str, int]
-
-
-@dataclass(frozen=True, slots=True)
-class TypeAccess:
-    """A volume type in one region. A removed one is closed to new volumes, and awaits its deletion."""
-
-    endpoint: Endpoint
-    name: str
-    id: str
-    is_public: bool
-    is_removed: bool
-    has_access: bool
-
-
-@dataclass(frozen=True, slots=True)
-class Services:
-    """What the other services have for a project. A failed request concerns only its own service."""
-
-    quotas: tuple[Quota, ...] = ()
-    quota_faults: Mapping[Service, Waiting] = field(default_factory=dict)
-    types: tuple[TypeAccess, ...] = ()
-    type_fault: Waiting | None = None
-
-
-class Contents(NamedTuple):
-    """What keeps a project from being deleted: descriptions of its data, and of the services that may have more."""
-
-    data: tuple[str, ...] = ()
-    uninspected: tuple[str, ...] = ()
 
 
 class RoleReport(NamedTuple):
@@ -80,19 +40,6 @@ class UpdateProject:
 @dataclass(frozen=True, slots=True)
 class DeleteProject:
     pass
-
-
-@dataclass(frozen=True, slots=True)
-class SetQuota:
-    quota: Quota
-    limits: Mapping[str, int]
-
-
-@dataclass(frozen=True, slots=True)
-class SetTypeAccess:
-    """Give the project access if it has none, and remove it otherwise."""
-
-    access: TypeAccess
 
 
 type Plan = CreateProject | UpdateProject | DeleteProject | SetQuota | SetTypeAccess
@@ -134,3 +81,6 @@ class ProjectState:
     def label(self) -> str:
         name = self.found.name if self.found else self.resource.project_name
         return f"project {name!r} of domain {self.resource.spec.domain_name!r}"
+
+    def with_event(self, reason: str, message: str) -> ProjectState:
+        return replace(self, events=(*self.events, Event("Normal", reason, message)))

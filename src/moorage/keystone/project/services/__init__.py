@@ -1,1 +1,1 @@
-"""Requests to the services other than Keystone, about one project. Failures raise an IdentityError."""
+"""Quotas, volume types and data of one project, in the services other than Keystone."""

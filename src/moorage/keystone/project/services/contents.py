@@ -5,12 +5,12 @@ from urllib.parse import urlencode
 
 from moorage.core.listing import join_limited
 from moorage.keystone.project.cloud import FRESH_FOR, Cloud
-from moorage.keystone.project.state import Contents
 from moorage.keystone.types.project import KeystoneProject
 from moorage.openstack.catalog import Endpoint
 from moorage.openstack.identity.errors import IdentityError, InvalidResponse
 
 from .quotas import APIS, read_quota
+from .state import Contents
 
 _COLLECTIONS: Final = {
     "block-storage": ("/volumes", "/snapshots", "/backups"),

@@ -5,11 +5,12 @@ from typing import Final, NamedTuple
 
 from moorage.core.meta import JsonObject, text_at
 from moorage.keystone.project.cloud import FRESH_FOR, Cloud
-from moorage.keystone.project.state import Quota
 from moorage.keystone.types.project import Service
 from moorage.openstack.catalog import Endpoint
 from moorage.openstack.identity.errors import NotFound
 from moorage.openstack.identity.requests import member, quoted
+
+from .state import Quota
 
 
 class _Api(NamedTuple):

@@ -6,10 +6,11 @@ from datetime import timedelta
 from typing import Final
 
 from moorage.keystone.project.cloud import Cloud
-from moorage.keystone.project.state import TypeAccess
 from moorage.openstack.catalog import Endpoint
 from moorage.openstack.identity.errors import Conflict, NotFound
 from moorage.openstack.identity.requests import quoted
+
+from .state import TypeAccess
 
 _REMOVED: Final = "moorage:removed"
 """The extra spec with which a CinderBackend closes a type that it no longer declares."""
