@@ -25,6 +25,15 @@ class BlockedHostWarning(str):
     host: str
 
 
+class Remark(str):
+    """A warning about an edit that says what it means, such as a removal of access.
+
+    Kubernetes has only warnings. `lint` prints a remark as a note, so that the edit passes `--strict`.
+    """
+
+    __slots__ = ()
+
+
 def verdict(errors: Iterable[FieldError] = (), warnings: Iterable[str] = ()) -> Verdict:
     return Verdict(tuple(errors), tuple(warnings))
 
@@ -102,7 +111,7 @@ class Admission:
             errors = [error for error in errors if error.type is ErrorType.INTERNAL or error.identity not in known]
 
         errors = (*errors, *_newly_masked(review))
-        return Verdict(tuple(limit_similar(errors)), tuple(limit_similar(dict.fromkeys(found.warnings))), found.kept)
+        return Verdict(tuple(limit_similar(errors)), _limited(found.warnings), found.kept)
 
     def _existing_errors(self, review: Review) -> tuple[FieldError, ...]:
         """Return a stored object's errors, or none if it cannot be parsed."""
@@ -126,6 +135,14 @@ class Admission:
     @property
     def _suffix(self) -> str:
         return f"{self.kind.group.replace('.', '-')}-{self.kind.version}-{self.kind.kind.lower()}"
+
+
+def _limited(warnings: Iterable[str]) -> tuple[str, ...]:
+    """Limit the remarks separately, so that they hide no warning, and their count is a remark too."""
+    distinct = dict.fromkeys(warnings)
+    remarks = [item for item in distinct if isinstance(item, Remark)]
+    others = [item for item in distinct if not isinstance(item, Remark)]
+    return (*limit_similar(others), *map(Remark, limit_similar(remarks)))
 
 
 def _newly_masked(review: Review) -> list[FieldError]:

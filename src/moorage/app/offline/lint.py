@@ -16,7 +16,7 @@ from moorage.runtime.manifests import files as manifest_files
 from moorage.runtime.manifests import gitops
 from moorage.runtime.manifests.definitions import Override, keep_last
 from moorage.runtime.manifests.files import Manifest, Note
-from moorage.runtime.manifests.offline import Finding, LintResult, RoleChange, kinds_in, lint, path_of
+from moorage.runtime.manifests.offline import REMARK, Finding, LintResult, RoleChange, kinds_in, lint, path_of
 from moorage.schema.fielderror import FieldError
 
 _DATA_KINDS = ("Secret", "ConfigMap")
@@ -49,7 +49,8 @@ def _lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool, upgrad
     stored = _read_old(old, notes)
     result = lint_manifests(given, [item.object for item in stored])
 
-    findings = list(result.findings)
+    findings = [finding for finding in result.findings if finding.rule != REMARK]
+    notes += (_as_note(finding) for finding in result.findings if finding.rule == REMARK)
     findings += (_finding(item, "error", "", "TeamFile", why) for item, why in intruders(given, paths, stored, old))
     if upgrade:
         findings += _upgrade_warnings(given)
@@ -66,6 +67,10 @@ def _lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool, upgrad
 
     roles = _role_changes(given, stored) if old and result.valid() else ()
     return result._replace(findings=tuple(findings), notes=tuple(notes), roles=roles)
+
+
+def _as_note(finding: Finding) -> Note:
+    return Note(finding.file, f"{finding.kind} {finding.name}: {finding.message}")
 
 
 def _role_changes(given: Sequence[Manifest], stored: Sequence[Manifest]) -> tuple[RoleChange, ...]:

@@ -15,7 +15,7 @@ from moorage.core.spelling import did_you_mean
 from moorage.runtime.manifests.files import Note
 from moorage.runtime.overrides import override_warnings
 from moorage.schema.fielderror import FieldError, invalid, required
-from moorage.schema.review import Admission, Review
+from moorage.schema.review import Admission, Remark, Review
 from moorage.schema.structural import blocks_rules
 
 _OURS = re.compile(r"(^|\.)(c5c3\.io|moorage\.internal|pocketid\.internal)$")
@@ -23,6 +23,8 @@ _SIMILAR = re.compile(r"c5c3|moorage|pocket-?id", re.IGNORECASE)
 _OUR_KINDS = ("Keystone", "ExternalKeystone", "Cinder", "PocketID", "DelegatableService")
 _SIMILAR_GROUP = 0.88
 _PATH = re.compile(r"(?<![\w.])(?:spec|metadata)(?:\.[\w-]+|\[[^\]]*\])+|^spec(?=:)")
+REMARK = "Remark"
+"""The rule of a finding that `lint` prints as a note."""
 Placed = tuple[str, int, JsonObject]
 """File, document number and object."""
 
@@ -250,7 +252,7 @@ def _admit(
     for error in errors:
         report("error", error.path, str(error.cause()["reason"]), error.message + (error.hint and f"; {error.hint}"))
     for warning in warnings:
-        report("warning", path_of(warning), "Warning", warning)
+        report("warning", path_of(warning), REMARK if isinstance(warning, Remark) else "Warning", warning)
 
     return None if errors or unknown else whole
 
