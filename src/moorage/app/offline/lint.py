@@ -16,7 +16,7 @@ from moorage.runtime.manifests import files as manifest_files
 from moorage.runtime.manifests import gitops
 from moorage.runtime.manifests.definitions import Override, keep_last
 from moorage.runtime.manifests.files import Manifest, Note
-from moorage.runtime.manifests.offline import REMARK, Finding, LintResult, RoleChange, kinds_in, lint, path_of
+from moorage.runtime.manifests.offline import REMARK, Finding, LintResult, RoleChange, kinds_in, lint, path_of, rule_of
 from moorage.schema.fielderror import FieldError
 
 _DATA_KINDS = ("Secret", "ConfigMap")
@@ -292,7 +292,7 @@ def _combination_warnings(result: LintResult, given: Sequence[Manifest]) -> Iter
     places = {(item.kind, item.key): item for item in given}
     for kind, key, text in _suspect_combinations(result):
         if item := places.get((kind, key)):
-            yield _finding(item, "warning", path_of(text), "Warning", text)
+            yield _finding(item, "warning", path_of(text), rule_of(text), text)
 
 
 def _suspect_combinations(result: LintResult) -> Iterator[tuple[str, Key, str]]:

@@ -132,6 +132,10 @@ def path_of(warning: str) -> str:
     return found[0] if found else ""
 
 
+def rule_of(warning: str) -> str:
+    return REMARK if isinstance(warning, Remark) else "Warning"
+
+
 def kinds_in(objects: Iterable[JsonObject]) -> frozenset[str]:
     """The kinds in Moorage's API groups that the objects name, including unknown ones."""
     return frozenset(obj["kind"] for obj in objects if _OURS.search(_type_of(obj)[0]) or _resembles_ours(obj))
@@ -252,7 +256,7 @@ def _admit(
     for error in errors:
         report("error", error.path, str(error.cause()["reason"]), error.message + (error.hint and f"; {error.hint}"))
     for warning in warnings:
-        report("warning", path_of(warning), REMARK if isinstance(warning, Remark) else "Warning", warning)
+        report("warning", path_of(warning), rule_of(warning), warning)
 
     return None if errors or unknown else whole
 

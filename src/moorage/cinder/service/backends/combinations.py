@@ -7,6 +7,7 @@ from moorage.cinder.service.backup.target import backup_target
 from moorage.cinder.types.service import KIND
 from moorage.cinder.workload.memory import backup_warnings
 from moorage.core.meta import JsonObject, Key, key_of, text_at
+from moorage.schema.review import Remark
 
 
 def find_warnings(admitted: Sequence[JsonObject]) -> Iterator[tuple[str, Key, str]]:
@@ -39,14 +40,18 @@ def _cinder_warnings(obj: JsonObject, backends: Sequence[JsonObject], targets: S
 
 
 def migration_warnings(migrate_to: object, backends: Sequence[JsonObject]) -> Iterator[str]:
-    """Warn if no volume can move between several backends, unless the user has said so with an empty list."""
+    """Warn if no volume can move between several backends, unless the user has said so with an empty list.
+
+    An unset field is only a remark, because it is the safe default.
+    """
     types = sorted({text_at(backend, "spec", "type") for backend in backends})
     listed = migrate_to if isinstance(migrate_to, list | tuple) else None
     if len(backends) > 1 and (listed is None or (listed and not set(listed) & set(types))):
-        yield (
+        text = (
             "spec.volume.migrateTo: lists none of the backends' types, so migrating or retyping a volume to another"
             f" backend fails; set it to [{', '.join(types)}], or to [] if volumes never move"
         )
+        yield text if listed else Remark(text)
 
 
 def backup_export_warnings(server: str, path: str, backends: Sequence[JsonObject]) -> Iterator[str]:
