@@ -9,6 +9,8 @@ from moorage.app.offline.lint import lint_files
 from moorage.cinder.service.backends.combinations import migration_warnings
 from moorage.core.secret_data import secret_data
 from moorage.openstack.kinds import DEPLOYMENT, SECRET
+from moorage.runtime.manifests.offline import path_of
+from moorage.schema.review import Remark
 
 
 @pytest.fixture
@@ -98,8 +100,17 @@ async def test_two_keys_for_one_file_are_reported(harness):
     assert cephx_key(0) in (await shared(harness))["ceph.client.fast.keyring"]
 
 
-@pytest.mark.parametrize(("backends", "warned"), [(["nfs"], False), (["nfs", "rbd"], True)])
-def test_lint_warns_if_several_backends_cannot_exchange_volumes(backends, warned):
+@pytest.mark.parametrize(("backends", "is_noted"), [(["nfs"], False), (["nfs", "rbd"], True)])
+def test_lint_notes_that_several_backends_cannot_exchange_volumes(backends, is_noted):
     files = [EXAMPLES / "cinder/40-cinder.yaml", *(EXAMPLES / f"cinder-backends/{name}.yaml" for name in backends)]
-    paths = [finding.path for finding in lint_files(list(map(str, files)), ()).findings]
-    assert paths == (["spec.volume.migrateTo"] if warned else [])
+
+    result = lint_files(list(map(str, files)), ())
+
+    assert result.valid(strict=True)
+    assert [path_of(note.message) for note in result.notes] == ["spec.volume.migrateTo"] * is_noted
+
+
+def test_list_without_a_type_in_use_is_a_warning():
+    (warning,) = migration_warnings(["RBD"], example("cinder-backends/nfs.yaml") * 2)
+
+    assert not isinstance(warning, Remark)
