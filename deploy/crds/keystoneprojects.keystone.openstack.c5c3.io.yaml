@@ -57,9 +57,11 @@ spec:
                 - name
                 x-kubernetes-validations:
                 - rule: self.name == oldSelf.name
-                  message: 'keystoneRef is immutable: delete and recreate the backend instead'
+                  message: 'keystoneRef is immutable: a project cannot move. Remove this resource, and then add one for the
+                    other Keystone'
                 - rule: (has(self.kind) && self.kind == 'ExternalKeystone') == (has(oldSelf.kind) && oldSelf.kind == 'ExternalKeystone')
-                  message: 'keystoneRef.kind is immutable: delete and recreate the backend instead'
+                  message: 'keystoneRef.kind is immutable: a project cannot move. Remove this resource, and then add one for
+                    the other Keystone'
               domainName:
                 type: string
                 description: Name of the project's domain. Immutable; it need not exist yet.

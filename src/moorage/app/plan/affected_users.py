@@ -6,6 +6,7 @@ from typing import Final, NamedTuple
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.access.api import Api
+from moorage.keystone.backend.settings.compare.effects import Effect
 from moorage.keystone.review.collect import read_holders, read_structure
 from moorage.keystone.review.comparison import compare
 from moorage.keystone.review.facts import Facts
@@ -115,3 +116,5 @@ def _uncountable(changes: Sequence[Change], facts: Facts) -> Iterator[str]:
             yield f"those who get {change.title} at a later login, or whose group Keystone does not know yet"
         elif change.effects and change.write.kind not in _COUNTED_KINDS:
             yield f"the users affected by {change.title}"
+        elif Effect.RENAMES_PROJECT in change.effects:
+            yield f"those whose clouds.yaml has the old name of {change.title}"

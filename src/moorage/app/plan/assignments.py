@@ -34,4 +34,6 @@ def title_of(item: JsonObject, by_id: Callable[[str, str], JsonObject]) -> str:
     target = "the system" if scope.kind == "system" else named(scope.kind, scope.id)
     if scope.inherited:
         target = f"every project below {target} (inherited)"
-    return f"{named('role', item['role']['id'])} of {named('group', item['group']['id'])} on {target}"
+
+    holder = "group" if "group" in item else "user"
+    return f"{named('role', item['role']['id'])} of {named(holder, item[holder]['id'])} on {target}"

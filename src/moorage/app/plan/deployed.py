@@ -26,6 +26,7 @@ from moorage.runtime.manifests.files import Manifest
 
 from .overlay import Overlay
 from .pods import DeployedSimulation, MountedFiles, resources_of
+from .project_warnings import project_edit_warnings
 from .report import PlanReport, label
 from .resources import MANAGED_KINDS, Objects, admit, created, ignored_manifests, terminating, usable_manifests
 from .simulation import identity_of, take_uids_from_markers
@@ -61,6 +62,7 @@ async def plan_commit(
 
     planned = _applied(stored, _attached(after, key))
     resources = resources_of(keystone, planned, before | after, files, reader.url)
+    resources.warnings += project_edit_warnings(stored.values(), resources)
     async with DeployedSimulation(resources, cloud, files, allowed, is_edit=True) as simulation:
         report = await simulation.report(reader.url)
 

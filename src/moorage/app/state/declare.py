@@ -6,6 +6,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 
 from moorage.apiserver.patch import merge_patch
+from moorage.app.plan.project_warnings import project_edit_warnings
 from moorage.app.plan.report import label
 from moorage.app.plan.resources import (
     MANAGED_KINDS,
@@ -109,7 +110,7 @@ def declare(request: Request, state: State, url: str, digest_key: str) -> Declar
         resources,
         keystone=_with_identity(resources.keystone, state),
         secrets=_with_versions(resources, digest_key),
-        warnings=ignored,
+        warnings=[*ignored, *project_edit_warnings(stored, resources)],
     )
 
     if request.delete:

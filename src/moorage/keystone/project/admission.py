@@ -1,7 +1,10 @@
 """Default and validate a KeystoneProject, without connecting to its Keystone."""
 
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import Final
+
+from pydantic import ValidationError
 
 from moorage.core.invisible import has_invisible
 from moorage.core.meta import JsonObject, key_of, text_at
@@ -12,6 +15,7 @@ from moorage.runtime.validation import validate_model, with_defaults
 from moorage.schema.fielderror import FieldError, duplicate, forbidden, invalid, required
 from moorage.schema.review import Admission, Review, Verdict
 
+from .edits import edit_warnings
 from .services.admission import check_quotas
 
 _MAX_CHARACTER: Final = "\uffff"
@@ -33,6 +37,7 @@ def validate(review: Review) -> Verdict:
             *_check_groups(project.spec),
             *check_quotas(project.spec.quotas or Quotas()),
             *_check_volume_types(project.spec),
+            *_check_edit(review, project),
         ],
     )
 
@@ -70,9 +75,15 @@ def _check_unique(review: Review) -> Iterator[FieldError]:
     for other in review.siblings:
         if key_of(other).name != key_of(own).name and _place(other) == _place(own):
             why = (
-                f"KeystoneProject {key_of(other).name} already declares this project; edit that, or choose another name"
+                f"KeystoneProject {key_of(other).name} already declares this project; edit that, or choose another"
+                " name. To replace that resource, remove it first, and add this one with mode: Adopt in a later change"
             )
             yield forbidden("spec.name", why)
+
+
+def _check_edit(review: Review, project: KeystoneProject) -> Iterator[str]:
+    with suppress(ValidationError):  # a stored object may violate the schema
+        yield from edit_warnings(KIND.parse(review.old), project) if review.old else ()
 
 
 def _check_deletion(spec: Spec) -> Iterator[FieldError]:

@@ -3,8 +3,12 @@
 from moorage.core.meta import JsonObject, text_at, value_at
 
 
+def is_only_released(project: JsonObject) -> bool:
+    return text_at(project, "spec", "mode") == "Adopt" or bool(value_at(project, "status", "adopted"))
+
+
 def deletion_effect(project: JsonObject) -> str:
-    if text_at(project, "spec", "mode") == "Adopt" or value_at(project, "status", "adopted"):
+    if is_only_released(project):
         return "revokes its declared roles, and keeps the project enabled"
     if text_at(project, "spec", "deletionPolicy") == "Delete":
         return "revokes its declared roles, disables the project, and deletes it once it is empty"

@@ -53,17 +53,21 @@ class Option(NamedTuple):
     """False if a release has accepted the option in `extraOptions`, where it must keep working."""
 
 
-class KeystoneRef(Model):
-    """A Keystone or an ExternalKeystone in the same namespace."""
-
-    rules = (
-        Rule("self.name == oldSelf.name", "keystoneRef is immutable: delete and recreate the backend instead"),
+def immutable_reference(fix: str) -> tuple[Rule, ...]:
+    return (
+        Rule("self.name == oldSelf.name", f"keystoneRef is immutable: {fix}"),
         Rule(
             "(has(self.kind) && self.kind == 'ExternalKeystone') == (has(oldSelf.kind) &&"
             " oldSelf.kind == 'ExternalKeystone')",
-            "keystoneRef.kind is immutable: delete and recreate the backend instead",
+            f"keystoneRef.kind is immutable: {fix}",
         ),
     )
+
+
+class KeystoneRef(Model):
+    """A Keystone or an ExternalKeystone in the same namespace."""
+
+    rules = immutable_reference("delete and recreate the backend instead")
 
     name: str = field(doc="Name of the Keystone in the same namespace.", min_length=1, example="keystone")
     kind: Literal["Keystone", "ExternalKeystone"] | None = field(

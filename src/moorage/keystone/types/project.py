@@ -14,7 +14,7 @@ from moorage.schema.status import (
     last_handled_field,
 )
 
-from .backend import GROUP, VERSION, KeystoneRef
+from .backend import GROUP, VERSION, KeystoneRef, immutable_reference
 
 FINALIZER: Final = f"{GROUP}/project"
 PROJECT_READY: Final = "ProjectReady"
@@ -26,6 +26,12 @@ MAX_ROLES: Final = 16
 MAX_VOLUME_TYPES: Final = 100
 
 Service = Literal["volume", "compute", "network"]
+
+
+class ProjectKeystoneRef(KeystoneRef):
+    """A Keystone or an ExternalKeystone in the same namespace."""
+
+    rules = immutable_reference("a project cannot move. Remove this resource, and then add one for the other Keystone")
 
 
 class BackendRef(Model):
@@ -78,7 +84,7 @@ class Quotas(Model):
 class Spec(Model):
     """One project, with its members, quotas and volume types."""
 
-    keystone_ref: KeystoneRef = field(doc="The Keystone that has the project. Immutable; it need not exist yet.")
+    keystone_ref: ProjectKeystoneRef = field(doc="The Keystone that has the project. Immutable; it need not exist yet.")
     domain_name: str = field(
         doc="Name of the project's domain. Immutable; it need not exist yet.",
         min_length=1,

@@ -1,6 +1,6 @@
 """Derive a backend's declared role assignments from its spec."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field
 
 from moorage.keystone.types.backend import Spec
@@ -100,12 +100,13 @@ def _extra(group: str, item: ExtraRoleAssignment, home: str) -> Assignment:
     )
 
 
-def lost_roles_warnings(old: Spec, new: Spec) -> Iterator[str]:
+def lost_roles_warnings(old: Spec, new: Spec, moved: Collection[Assignment] = ()) -> Iterator[str]:
     """Warn about an edit that drops a list of roles.
 
-    An empty list is deliberate, while a missing one may be a lost line.
+    An empty list is deliberate, while a missing one may be a lost line. The `moved` roles are not lost, because
+    projects declare them.
     """
-    had_roles = {item.group for item in assignments_of(old)}
+    had_roles = {item.group for item in assignments_of(old) if item not in moved}
     without_lists = {
         group.name: index
         for index, group in enumerate(new.groups or ())

@@ -8,7 +8,7 @@ from moorage.keystone.types.backend import GROUP, VERSION
 KEYSTONES: Final = ResourceType(GROUP, VERSION, "Keystone", "keystones")
 EXTERNAL_KEYSTONES: Final = ResourceType(GROUP, VERSION, "ExternalKeystone", "externalkeystones")
 MISSING_KIND: Final = (
-    "to use the ExternalKeystone of that name, create the backend with keystoneRef.kind: ExternalKeystone"
+    "to use the ExternalKeystone of that name, create this resource with keystoneRef.kind: ExternalKeystone"
 )
 # The reasons why a resource cannot use its Keystone.
 NO_KEYSTONE: Final = "KeystoneNotFound"

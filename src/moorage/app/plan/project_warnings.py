@@ -1,0 +1,66 @@
+"""Describe the changes of KeystoneProjects that the writes of a plan do not show."""
+
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING, Final
+
+from moorage.core.listing import join_limited
+from moorage.core.meta import JsonObject, Key, is_terminating, key_of, text_at
+from moorage.keystone.backend.settings.assignments import Assignment
+from moorage.keystone.backend.settings.project_roles import roles_for
+from moorage.keystone.project.edits import edit_warnings, replacement_warnings
+from moorage.keystone.project.preview import deletion_effect, is_only_released
+from moorage.keystone.types.project import KIND as PROJECT
+from moorage.openstack.identity.access import scope_in
+from moorage.openstack.identity.errors import IdentityError
+
+from .assignments import title_of
+from .overlay import Overlay
+
+if TYPE_CHECKING:
+    from .resources import Resources
+
+_ROLES_SHOWN: Final = 20
+
+
+def project_edit_warnings(stored: Iterable[JsonObject], resources: Resources) -> Iterator[str]:
+    """Yield the warnings of `lint --old`. `stored` are the objects from before the manifests were applied."""
+    before = {key_of(obj): PROJECT.parse(obj) for obj in stored if obj["kind"] == PROJECT.kind}
+    declared = (obj for obj in resources.projects if key_of(obj) in resources.declared_projects)
+    after = {key_of(obj): PROJECT.parse(obj) for obj in declared if not is_terminating(obj)}
+    removed = [project for key, project in before.items() if key not in after]
+
+    for key, project in after.items():
+        warnings = edit_warnings(before[key], project) if key in before else replacement_warnings(project, removed)
+        yield from (f"{PROJECT.kind} {key}: {warning}" for warning in warnings)
+
+
+def roles_of_projects(resources: Resources, backend: Key) -> set[Assignment]:
+    """Return the roles that projects ask of a backend, in the form that its own `spec.groups` would give them."""
+    declared = (item for obj in resources.projects for item in roles_for(obj, backend.name).assignments)
+    return {Assignment(item.group, item.role, item.project) for item in declared}
+
+
+def release_warnings(resources: Resources, cloud: Overlay) -> Iterator[str]:
+    """Name each adopted project that loses its resource, and the roles on it that the planned writes leave."""
+    for obj in resources.projects:
+        if not (is_terminating(obj) and is_only_released(obj)):
+            continue
+
+        name = f"{PROJECT.kind} {key_of(obj)}"
+        yield f"{name}: will only be released, which {deletion_effect(obj)}"
+
+        id = text_at(obj, "status", "projectID")
+        try:
+            roles = _roles_on(id, cloud) if id else []
+        except IdentityError as error:
+            yield f"{name}: its project may have other roles, which cannot be read: {error}"
+            continue
+
+        if roles:
+            listing = f"openstack role assignment list --names --project {id}"
+            yield f"{name}: these roles stay: {join_limited(roles, _ROLES_SHOWN)}. See `{listing}`"
+
+
+def _roles_on(project: str, cloud: Overlay) -> list[str]:
+    listed = cloud.get("/role_assignments", {"scope.project.id": project})["role_assignments"]
+    return sorted(title_of(item, cloud.by_id) for item in listed if scope_in(item["scope"]).id == project)
