@@ -53,7 +53,7 @@ spec:
               caBundleSecretRef:
                 type: object
                 description: Secret with the CA bundle of that address under the data key ca.crt, or the given key. Only these
-                  CAs are then trusted.
+                  CAs are then trusted, also for the services of the catalog that a KeystoneProject uses.
                 properties:
                   name:
                     type: string

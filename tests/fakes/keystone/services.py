@@ -1,4 +1,4 @@
-"""The quota, volume type and list requests of Cinder, Nova and Neutron, on the stub Keystone's own address.
+"""The quota, volume type and list requests of the other services, on the stub Keystone's own address.
 
 tests/e2e/teams checks the same behaviour on the real services.
 """
@@ -14,6 +14,15 @@ DEFAULTS = {
     "network": {"floatingip": 50, "router": 10},
 }
 _PATHS = {"block-storage": "/block-storage/v3/%(project_id)s", "compute": "/compute/v2.1", "network": "/network"}
+_LISTS = (
+    "/block-storage/v3/{own}/{collection:volumes|snapshots|backups}",
+    "/compute/v2.1/{collection:servers}",
+    "/network/v2.0/{collection:floatingips|routers|networks|subnets|ports}",
+    "/other/v2/{collection:images|tasks|shares}",
+    "/other/v2/lbaas/{collection:loadbalancers}",
+    "/other/v1/{own}/{collection:stacks}",
+)
+_HIDING_FILTERS = {"os_hidden": "hidden", "is_soft_deleted": "soft-deleted"}
 
 
 @dataclass
@@ -29,29 +38,45 @@ class Services:
     """Pairs of a type's name, which is also its ID, and a project's ID."""
     other_regions: list = field(default_factory=list)
     """Further endpoints of the catalog."""
+    other_services: list = field(default_factory=list)
+    extensions: list = field(default_factory=lambda: ["router"])
+    is_cell_down: bool = False
 
     def routes(self):
         volume = "/{type:block-storage}/v3/{own}"
-        quota_paths = (
-            (f"{volume}/os-quota-sets/{{id}}", "", "/defaults"),
-            ("/{type:compute}/v2.1/os-quota-sets/{id}", "/detail", "/defaults"),
-            ("/{type:network}/v2.0/quotas/{id}", "/details", "/default"),
-        )
+        quota_paths = {
+            f"{volume}/os-quota-sets/{{id}}": "/defaults",
+            "/{type:compute}/v2.1/os-quota-sets/{id}": "/defaults",
+            "/{type:network}/v2.0/quotas/{id}": "/default",
+        }
         return [
             web.get("/v3/endpoints", self._endpoints),
-            *(web.get(path + usage, self._quota) for path, usage, _ in quota_paths),
-            *(web.get(path + defaults, self._defaults) for path, _, defaults in quota_paths),
-            *(web.put(path, self._set_quota) for path, _, _ in quota_paths),
+            *(web.get(path, self._quota) for path in quota_paths),
+            *(web.get(path + defaults, self._defaults) for path, defaults in quota_paths.items()),
+            *(web.put(path, self._set_quota) for path in quota_paths),
+            web.get("/{type:network}/v2.0/quotas/{id}/details", self._quota),
+            web.get("/other/v2/quota-sets/{id}", self._share_quota),
             web.get(f"{volume}/types", self._types),
             web.get(f"{volume}/types/{{id}}/os-volume-type-access", self._type_access),
             web.post(f"{volume}/types/{{id}}/action", self._type_action),
-            web.get(f"{volume}/{{collection:volumes|snapshots|backups}}", self._contents),
-            web.get("/compute/v2.1/{collection:servers}", self._contents),
-            web.get("/other/v2/images", self._images),
+            *(web.get(path, self._contents) for path in _LISTS),
+            web.get("/compute/v2.1/os-simple-tenant-usage/{id}", self._usage),
+            web.get("/network/v2.0/extensions", self._extensions),
+            web.get("/other/v2/zones", self._zones),
+            web.get("/other/v1/stats", self._clusters),
         ]
 
     def catalog(self):
-        return [{"id": type_, "type": type_} for type_ in sorted(self.registered)]
+        return [*self.other_services, *({"id": type_, "type": type_} for type_ in sorted(self.registered))]
+
+    def add_address(self, type_, url, region, *, has_enabled_service=True, **fields):
+        """Register a further service with one endpoint, and return that."""
+        id = f"other-{len(self.other_services)}"
+        self.other_services.append({"id": id, "type": type_, "enabled": has_enabled_service})
+
+        endpoint = {"id": id, "service_id": id, "url": url, "interface": "public", "region_id": region, **fields}
+        self.other_regions.append(endpoint)
+        return endpoint
 
     def add_type(self, name, *, is_public=False, **extra_specs):
         self.types[name] = {"id": name, "name": name, "is_public": is_public, "extra_specs": extra_specs}
@@ -71,12 +96,16 @@ class Services:
 
     async def _quota(self, request):
         type_, project = request.match_info["type"], request.match_info["id"]
-        name = "used" if type_ == "network" else "in_use"
-        details = {
-            key: {"limit": limit, name: self.used[type_, project].get(key, 0), "reserved": 0}
-            for key, limit in self._limits(type_, project).items()
-        }
+        limits = self._limits(type_, project)
+        if "usage" not in request.query:
+            return _quota_response(type_, limits)
+
+        used = self.used[type_, project]
+        details = {key: {"limit": limit, "in_use": used.get(key, 0), "reserved": 0} for key, limit in limits.items()}
         return _quota_response(type_, details)
+
+    async def _share_quota(self, _request):
+        return _quota_response("shared-file-system", {})
 
     async def _defaults(self, request):
         return _quota_response(request.match_info["type"], self._limits(request.match_info["type"], None))
@@ -84,8 +113,11 @@ class Services:
     async def _set_quota(self, request):
         type_, project = request.match_info["type"], request.match_info["id"]
         (changes,) = (await request.json()).values()
+        is_forced = type_ != "block-storage" and changes.pop("force", False)
+        used = {} if is_forced else self.used[type_, project]
+
         for key, limit in changes.items():
-            if key not in self._limits(type_, project) or -1 < limit < self.used[type_, project].get(key, 0):
+            if key not in self._limits(type_, project) or -1 < limit < used.get(key, 0):
                 return web.json_response({"badRequest": {"code": 400, "message": f"bad {key}"}}, status=400)
 
         self.limits[type_, project] |= changes
@@ -109,14 +141,44 @@ class Services:
 
     async def _contents(self, request):
         collection = request.match_info["collection"]
-        names = self.contents[collection, request.query["project_id"]] if "all_tenants" in request.query else []
-        return web.json_response({collection: [{"id": name, "name": name} for name in names]})
+        query = dict(request.query)
+        if "X-OpenStack-Manila-API-Version" not in request.headers:
+            query.pop("is_soft_deleted", None)
 
-    async def _images(self, request):
-        collection = "hidden images" if request.query.get("os_hidden") == "true" else "images"
-        return web.json_response(
-            {"images": [{"name": name} for name in self.contents[collection, request.query["owner"]]]}
+        project = query.get("project_id") or query.get("owner") or query.get("tenant")
+        kind = " ".join([*(word for name, word in _HIDING_FILTERS.items() if query.get(name) == "true"), collection])
+        is_narrowed = (
+            collection in ("volumes", "snapshots", "backups", "servers", "shares") and "all_tenants" not in query
         )
+        is_skipped = collection == "servers" and self.is_cell_down
+
+        names = [] if is_narrowed or is_skipped else self.contents[kind, project]
+        return web.json_response({collection: [{"id": name, "name": name, "device_owner": ""} for name in names]})
+
+    async def _usage(self, request):
+        if self.is_cell_down:
+            return web.json_response({"computeFault": {"code": 500, "message": "Unexpected API Error"}}, status=500)
+
+        names = self.contents["soft-deleted servers", request.match_info["id"]]
+        listed = [{"name": name, "state": "soft-delete"} for name in names]
+        return web.json_response({"tenant_usage": {"server_usages": listed} if listed else {}})
+
+    async def _extensions(self, _request):
+        return web.json_response({"extensions": [{"alias": alias} for alias in self.extensions]})
+
+    async def _zones(self, request):
+        """List the zones of all projects, one per page."""
+        zones = [
+            {"id": name, "name": name, "project_id": project}
+            for (kind, project), names in self.contents.items()
+            for name in names
+            if kind == "zones" and name > request.query.get("marker", "")
+        ]
+        page = sorted(zones, key=lambda zone: zone["id"])[:1]
+        return web.json_response({"zones": page, "links": {"next": "a URL"} if page else {}})
+
+    async def _clusters(self, request):
+        return web.json_response({"clusters": len(self.contents["clusters", request.query["project_id"]])})
 
 
 def _quota_response(type_, quota):

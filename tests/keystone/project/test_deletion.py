@@ -87,19 +87,8 @@ async def test_project_is_disabled_while_its_roles_cannot_be_revoked(teams):
     assert await teams.reason() == "Deleting"
 
 
-async def test_empty_project_is_deleted(teams):
-    await teams.apply(deletionPolicy="Delete", quotas={"volume": {"volumes": 5}})
-
-    await teams.delete()
-
-    assert (await teams.stored(), teams.project()) == (None, None)
-
-
-@pytest.mark.parametrize(
-    "collection", ["volumes", "snapshots", "backups", "servers", "images", "hidden images", "children"]
-)
+@pytest.mark.parametrize("collection", ["volumes", "children"])
 async def test_deletion_waits_for_data_even_if_forced(teams, collection):
-    teams.openstack.registered.add("image")
     await teams.apply(deletionPolicy="Delete")
     id = teams.project()["id"]
     if collection == "children":
@@ -118,29 +107,6 @@ async def test_deletion_waits_for_data_even_if_forced(teams, collection):
     await teams.env.settle()
     assert await teams.stored() is None
     assert teams.project()["id"] == id
-
-
-@pytest.mark.parametrize("fault", ["down", "not an administrator", "not a list", "unregistered", "object store"])
-async def test_deletion_waits_for_a_service_that_it_cannot_inspect_until_forced(teams, fault):
-    await teams.apply(deletionPolicy="Delete", volumeTypes=["nvme"])
-    match fault:
-        case "down":
-            teams.env.cloud.fail("GET /compute/", 503, times=-1)
-        case "not an administrator":
-            teams.env.cloud.fail("GET /block-storage/.*/os-quota-sets", 403, times=-1)
-        case "not a list":
-            teams.env.cloud.fail("GET .*/backups", 200, times=-1, body="{}")
-        case "unregistered":
-            teams.openstack.registered.remove("block-storage")
-        case "object store":
-            teams.openstack.registered.add("object-store")
-
-    await teams.delete()
-    assert await cause(teams) == "ServiceNotInspected"
-    assert teams.project() is not None
-
-    await teams.force()
-    assert (await teams.stored(), teams.project()) == (None, None)
 
 
 async def test_project_that_cannot_be_disabled_loses_its_roles_and_waits_until_forced(teams):

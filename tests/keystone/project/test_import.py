@@ -194,14 +194,15 @@ async def test_project_that_admission_would_refuse_is_skipped(cloud):
 
 
 async def test_refused_or_exceeded_setting_is_left_out_and_the_rest_stays(cloud, monkeypatch):
-    monkeypatch.setitem(DEFAULTS["compute"], "injected_files", 5)
+    monkeypatch.setitem(DEFAULTS["compute"], "floating_ips", 5)
     optics = cloud.add("optics", description="x" * 2000)
-    cloud.openstack.limits["compute", optics] = {"injected_files": 9, "cores": 4, "instances": 3}
-    cloud.openstack.used["compute", optics] = {"cores": 8, "instances": 3}
+    cloud.openstack.limits["compute", optics] = {"floating_ips": 9}
+    cloud.openstack.limits["block-storage", optics] = {"gigabytes": 4, "volumes": 3}
+    cloud.openstack.used["block-storage", optics] = {"gigabytes": 8, "volumes": 3}
 
     spec = (await cloud.run())["optics"]
 
-    assert ("description" in spec, spec["quotas"]) == (False, {"compute": {"instances": 3}})
+    assert ("description" in spec, spec["quotas"]) == (False, {"volume": {"volumes": 3}})
     assert len(cloud.lines("not imported")) == 3
     await cloud.check_nothing_would_change()
 

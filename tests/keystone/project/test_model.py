@@ -22,6 +22,8 @@ class Team:
     name: str
     roles: list = field(default_factory=list)
     volumes: int | None = None
+    limit: int = DEFAULT_VOLUMES
+    """The limit that Cinder must have."""
     has_type: bool = False
     is_declared: bool = False
     id: str | None = None
@@ -34,6 +36,7 @@ class Team:
         self.name = rng.choice([self.file, f"{self.file}-lab"])
         self.roles = rng.sample(ROLES, rng.randrange(len(ROLES)))
         self.volumes = rng.choice([None, 3, 30])
+        self.limit = self.volumes or min(self.limit, DEFAULT_VOLUMES)
         self.has_type = rng.choice([True, False])
 
     def spec(self):
@@ -60,7 +63,7 @@ def check(teams, team):
 
     project = teams.keystone.projects[team.id]
     assert (project["name"], project["enabled"]) == (team.name, team.is_declared)
-    assert teams.limit("block-storage", "volumes", team.name) == (team.volumes or DEFAULT_VOLUMES)
+    assert teams.limit("block-storage", "volumes", team.name) == team.limit
     assert (("nvme", team.id) in teams.openstack.access) == team.has_type
 
 
@@ -93,6 +96,7 @@ async def test_cloud_follows_the_files(teams, seed):
         for team in model:
             if team.is_declared:
                 team.id = team.id or teams.project(team.name)["id"]
-                assert await teams.reason(team.file) == "AllReady"
+                has_lost_line = team.volumes is None and team.limit < DEFAULT_VOLUMES
+                assert await teams.reason(team.file) == ("QuotaLineRemoved" if has_lost_line else "AllReady")
             check(teams, team)
         assert len(teams.keystone.projects) == sum(team.id is not None for team in model)

@@ -4,6 +4,15 @@ import pytest
 from tests.keystone.project.harness import MEMBER, entry
 
 
+def add_region(teams, type_, path, region="East", **fields):
+    """Register an address on the stub, at which no service runs. Its region sorts before the working one."""
+    return teams.openstack.add_address(type_, teams.env.cloud.url.removesuffix("/v3") + path, region, **fields)
+
+
+def requests_to(teams, path):
+    return [target for _, target, _ in teams.env.cloud.requests if target.startswith(path)]
+
+
 async def test_only_listed_keys_are_managed_and_put_back(teams):
     await teams.apply(quotas={"volume": {"gigabytes": 500, "gigabytes_nvme": 100}, "network": {"floatingip": 0}})
     limits = teams.openstack.limits["block-storage", teams.project()["id"]]
@@ -30,6 +39,81 @@ async def test_removed_key_returns_to_the_default_once_even_after_an_outage(team
     await teams.env.settle()
     assert teams.limit("compute", "cores") == 7
     assert await teams.reason() == "AllReady"
+
+
+async def test_lost_line_lifts_no_limit_until_the_default_is_written(teams):
+    await teams.apply(quotas={"volume": {"gigabytes_nvme": 100}, "network": {"floatingip": 0}})
+
+    await teams.apply()
+    assert (teams.limit("block-storage", "gigabytes_nvme"), teams.limit("network", "floatingip")) == (100, 0)
+    assert await teams.reason() == "QuotaLineRemoved"
+    assert "`floatingip: 50`" in await teams.message()
+
+    await teams.apply(quotas={"volume": {"gigabytes_nvme": -1}, "network": {"floatingip": 50}})
+    await teams.apply()
+    assert (teams.limit("block-storage", "gigabytes_nvme"), teams.limit("network", "floatingip")) == (-1, 50)
+    assert await teams.reason() == "AllReady"
+
+
+async def test_nova_and_neutron_get_a_limit_below_the_use(teams):
+    await teams.apply()
+    teams.openstack.used["compute", teams.project()["id"]]["cores"] = 8
+    teams.openstack.used["network", teams.project()["id"]]["router"] = 3
+
+    await teams.apply(quotas={"compute": {"cores": 4}, "network": {"router": 1}})
+
+    assert (teams.limit("compute", "cores"), teams.limit("network", "router")) == (4, 1)
+    assert await teams.reason() == "AllReady"
+
+
+async def test_retired_service_gets_no_request(teams):
+    add_region(teams, "volumev3", "/a-retired/v3", "RegionOne", has_enabled_service=False)
+
+    await teams.apply(quotas={"volume": {"gigabytes": 50}}, volumeTypes=["nvme"])
+
+    assert (teams.limit("block-storage", "gigabytes"), await teams.reason()) == (50, "AllReady")
+    assert requests_to(teams, "/a-retired") == []
+
+
+async def test_region_that_is_down_delays_no_other(teams):
+    add_region(teams, "block-storage", "/east/v3")
+    teams.env.cloud.fail(" /east/", 503, times=-1)
+
+    await teams.apply(quotas={"volume": {"volumes": 5}}, volumeTypes=["nvme"])
+
+    assert teams.limit("block-storage", "volumes") == 5
+    assert teams.openstack.access == {("nvme", teams.project()["id"])}
+    assert await teams.reason() == "ServiceUnavailable"
+
+
+async def test_removal_is_remembered_for_a_disabled_region(teams):
+    add_region(teams, "block-storage", "/east/v3", enabled=False)
+    await teams.apply(quotas={"volume": {"volumes": 50}}, volumeTypes=["nvme"])
+
+    await teams.apply()
+
+    applied = (await teams.stored())["status"]["applied"]
+    assert (applied["quotas"], applied["volumeTypes"]) == (["volume.volumes"], ["nvme"])
+    assert (teams.limit("block-storage", "volumes"), teams.openstack.access) == (10, set())
+
+
+async def test_missing_quota_api_is_not_taken_for_the_defaults(teams):
+    teams.env.cloud.fail("GET /network/v2.0/quotas/[^/]+$", 404, times=-1)
+
+    await teams.apply(quotas={"network": {"floatingip": 50}})
+
+    assert await teams.reason() == "ServiceUnavailable"
+
+
+async def test_type_that_was_removed_while_public_is_revoked_once_it_is_private(teams):
+    await teams.apply(volumeTypes=["nvme"])
+    teams.openstack.types["nvme"]["is_public"] = True
+    await teams.apply()
+
+    teams.openstack.types["nvme"]["is_public"] = False
+    await teams.env.settle()
+
+    assert teams.openstack.access == set()
 
 
 async def test_limit_below_the_use_stops_growth_and_is_reported(teams):

@@ -10,6 +10,7 @@ from moorage.openstack.cloud_session import CloudSession, is_absolute, json_of
 from moorage.openstack.clouds import ca_file
 from moorage.openstack.identity.errors import InvalidResponse, Unreachable, error_of
 from moorage.openstack.identity.paging import Listing, read_list
+from moorage.openstack.microversions import VERSION_HEADERS
 
 _ANONYMOUS_TIMEOUT: Final = 20
 _UNKNOWN_PROTOCOL: Final = "/OS-FEDERATION/identity_providers/moorage-check/protocols/moorage-check/auth"
@@ -33,7 +34,8 @@ class Api(CloudSession):
     def call(
         self, method: str, path: str, *, query: Mapping[str, str] | None = None, body: JsonObject | None = None
     ) -> JsonObject:
-        response = self._send_with_token(method, path, params=query, json=body)
+        headers = dict(VERSION_HEADERS if is_absolute(path) else ())
+        response = self._send_with_token(method, path, params=query, json=body, headers=headers)
 
         request = f"{method} {path}"
         status = response.status_code

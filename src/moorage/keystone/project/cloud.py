@@ -26,8 +26,7 @@ from moorage.keystone.backend.settings.reference import (
 from moorage.keystone.backend.settings.render_inputs import Fault
 from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.keystone.types.external import ExternalKeystone
-from moorage.openstack import catalog
-from moorage.openstack.catalog import Endpoint
+from moorage.openstack.catalog import Endpoint, in_use, read_catalog, request
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import NotConnected, Unreachable
 from moorage.runtime.context import ReconcileContext
@@ -97,14 +96,19 @@ class Cloud:
         now = self.ctx.now()
         return await self.reads.get(what, now - max_age, now, read)
 
-    async def endpoints(self, max_age: timedelta) -> list[Endpoint]:
+    async def catalog(self, max_age: timedelta) -> list[Endpoint]:
+        """List all that is registered, including what is disabled."""
         is_internal = None if self.keystone else self._is_in_cluster
-        return await self.shared(
-            "catalog", max_age, lambda: catalog.read_catalog(self.identity, prefers_internal=is_internal)
-        )
+        return await self.shared("catalog", max_age, lambda: read_catalog(self.identity, prefers_internal=is_internal))
+
+    async def endpoints(self, max_age: timedelta) -> list[Endpoint]:
+        return in_use(await self.catalog(max_age))
 
     async def call(self, endpoint: Endpoint, method: str, target: str, body: JsonObject | None = None) -> JsonObject:
         """Send a request to a service. One that hangs gets one request at a time, so that it delays no other work."""
+        if not endpoint.is_enabled:  # its address may belong to someone else by now
+            raise NotConnected("the catalog", "it is disabled in the catalog")
+
         outages = self.reads.outages
         if endpoint.url in outages:
             retry_at, error = outages[endpoint.url]
@@ -113,7 +117,7 @@ class Cloud:
             outages[endpoint.url] = (self.ctx.now() + _OUTAGE, error)
 
         try:
-            response = await catalog.request(self.identity, self._server(endpoint.url), method, target, body)
+            response = await request(self.identity, self._server(endpoint.url), method, endpoint.relative(target), body)
         except Unreachable as error:
             outages[endpoint.url] = (self.ctx.now() + _OUTAGE, error)
             raise

@@ -40,7 +40,10 @@ REASONS: Final = {
         "RolesAssigned", _NO_PROJECT, BACKEND_NOT_FOUND, WAITING_FOR_BACKEND, "WaitingForProject", "GroupNotFound",
         "GroupAmbiguous", "GroupNotMapped", "RoleNotFound", "RoleRefused", "TooManyAssignments",
     ),
-    QUOTAS_READY: ("QuotasApplied", *_OF_SERVICES, "QuotaKeyUnknown", "QuotaBelowUsage", "QuotaNotApplied"),
+    QUOTAS_READY: (
+        "QuotasApplied", *_OF_SERVICES, "QuotaKeyUnknown", "QuotaBelowUsage", "QuotaNotApplied",
+        "QuotaLineRemoved",
+    ),
     VOLUME_TYPES_READY: ("VolumeTypesGranted", *_OF_SERVICES, "VolumeTypeNotFound"),
     READY: ("AllReady", "NotAllReady", DELETING, UNAVAILABLE),
 }  # fmt: skip

@@ -86,7 +86,7 @@ class Spec(Model):
     ca_bundle_secret_ref: CABundleRef | None = field(
         None,
         doc="Secret with the CA bundle of that address under the data key ca.crt, or the given key. Only these CAs are"
-        " then trusted.",
+        " then trusted, also for the services of the catalog that a KeystoneProject uses.",
     )
     admin_credential: AdminCredential = field(doc="The credential with which the operator calls the API.")
     public_endpoint: str | None = field(

@@ -61,7 +61,7 @@ class ProjectGroup(Model):
 
 
 class Quotas(Model):
-    """Limits by service. Only listed keys are managed, a removed key returns to the default, and -1 is unlimited."""
+    """Limits by service. Only listed keys are managed, removing a key never raises its limit, and -1 is unlimited."""
 
     volume: dict[str, int] | None = field(
         None,

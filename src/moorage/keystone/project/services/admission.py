@@ -12,11 +12,14 @@ _MAX_LIMIT: Final = 2**31 - 1
 
 _QUOTA_KEYS: Final[dict[Service, tuple[str, ...]]] = {
     "volume": ("backup_gigabytes", "backups", "gigabytes", "groups", "per_volume_gigabytes", "snapshots", "volumes"),
-    "compute": ("cores", "instances", "key_pairs", "metadata_items", "ram", "server_group_members", "server_groups"),
+    "compute": (
+        "cores", "injected_file_content_bytes", "injected_file_path_bytes", "injected_files", "instances", "key_pairs",
+        "metadata_items", "ram", "server_group_members", "server_groups",
+    ),
     "network": (
-        "address_group", "address_scope", "endpoint_group", "firewall_group", "firewall_policy", "firewall_rule",
-        "floatingip", "ikepolicy", "ipsec_site_connection", "ipsecpolicy", "network", "port", "rbac_policy", "router",
-        "router_routes", "security_group", "security_group_rule", "subnet", "subnetpool", "trunk", "vpnservice",
+        "endpoint_group", "firewall_group", "firewall_policy", "firewall_rule", "floatingip", "ikepolicy",
+        "ipsec_site_connection", "ipsecpolicy", "network", "port", "rbac_policy", "router", "router_route",
+        "security_group", "security_group_rule", "subnet", "subnetpool", "trunk", "vpnservice",
     ),
 }  # fmt: skip
 """The keys that Cinder, Nova and Neutron know. The controller also checks each against the running service."""

@@ -1,24 +1,21 @@
 """Find the data that a project still has. Keystone would delete the project anyway, and leave the data ownerless."""
 
+from collections import defaultdict
+from collections.abc import AsyncIterator
 from typing import Final
-from urllib.parse import urlencode
 
 from moorage.core.listing import join_limited
+from moorage.core.meta import JsonObject, text_at
 from moorage.keystone.project.cloud import FRESH_FOR, Cloud
 from moorage.keystone.types.project import KeystoneProject
 from moorage.openstack.catalog import Endpoint
-from moorage.openstack.identity.errors import IdentityError, InvalidResponse
+from moorage.openstack.identity.errors import IdentityError
+from moorage.openstack.identity.requests import quoted
 
-from .quotas import APIS, read_quota
+from .decide_contents import QUERIES, blind_spots, is_offered, names_in, next_marker, to_inspect
+from .quotas import APIS
 from .state import Contents
 
-_COLLECTIONS: Final = {
-    "block-storage": ("/volumes", "/snapshots", "/backups"),
-    "compute": ("/servers",),
-    "image": ("/v2/images",),
-}
-_OTHER_STORES: Final = ("object-store", "shared-file-system", "key-manager", "database")
-"""These services also keep data for a project, and Moorage cannot list it."""
 _SHOWN: Final = 3
 
 
@@ -29,47 +26,53 @@ async def contents_of(cloud: Cloud, resource: KeystoneProject, project: str) -> 
     ]
     data = [f"child projects ({join_limited(children, _SHOWN)})"] if children else []
 
-    endpoints = await cloud.endpoints(FRESH_FOR)
-    missing = _used_types(resource) - {endpoint.type for endpoint in endpoints}
-    uninspected = [f"the {type_} service, which the catalog lacks" for type_ in sorted(missing)]
-    uninspected += [f"{item}, which Moorage cannot inspect" for item in endpoints if item.type in _OTHER_STORES]
+    catalog = await cloud.catalog(FRESH_FOR)
+    has_project_scope = bool(text_at(await cloud.identity.own_holder(), "project", "id"))
+    uninspected = [*blind_spots(catalog, _used_types(resource), has_project_scope=has_project_scope)]
 
-    for endpoint in (item for item in endpoints if item.type in _COLLECTIONS):
-        try:
-            data += await _data_in(cloud, endpoint, project)
-        except IdentityError as error:
-            uninspected.append(f"{endpoint} ({error.why})")
+    for endpoint in to_inspect(catalog):
+        found = await _inspect(cloud, endpoint, project)
+        data += found.data
+        uninspected += found.uninspected
 
     return Contents(tuple(data), tuple(uninspected))
 
 
 def _used_types(resource: KeystoneProject) -> set[str]:
-    """Return the types of the services with data that the resource mentions."""
+    """Return the types of the services that the resource mentions."""
     used = {name.partition(".")[0] for name in resource.applied.quotas or ()}
-    types = {api.type for service, api in APIS.items() if service in used and api.type in _COLLECTIONS}
+    types = {api.type for service, api in APIS.items() if service in used}
     return types | {APIS["volume"].type} if resource.applied.volume_types else types
 
 
-async def _data_in(cloud: Cloud, endpoint: Endpoint, project: str) -> list[str]:
-    queries = [{"all_tenants": "1", "project_id": project}]
-    if endpoint.type == "image":  # Glance lists either the hidden images or the others
-        queries = [{"owner": project, "visibility": "all", "os_hidden": hidden} for hidden in ("false", "true")]
-    elif endpoint.type == APIS["volume"].type:
-        # Cinder lists nothing for a caller whom it does not take for an administrator, but it refuses this request.
-        await read_quota(cloud, "volume", endpoint, project)
+async def _inspect(cloud: Cloud, endpoint: Endpoint, project: str) -> Contents:
+    """Data that was found before a request failed still counts, so that no force deletes its project."""
+    found: dict[str, list[str]] = defaultdict(list)
+    uninspected: tuple[str, ...] = ()
+    try:
+        async for label, name in _data_in(cloud, endpoint, project):
+            found[label].append(name)
+    except IdentityError as error:
+        uninspected = (f"{endpoint} ({error.why})",)
 
-    found = []
-    for path in _COLLECTIONS[endpoint.type]:
-        if names := [name for query in queries for name in await _names_in(cloud, endpoint, path, query)]:
-            found.append(f"{path.rpartition('/')[2]} ({join_limited(names, _SHOWN)})")
-    return found
+    region = f" in region {endpoint.region}" if endpoint.region else ""
+    data = (f"{label} ({join_limited(sorted(set(names)), _SHOWN)}){region}" for label, names in found.items())
+    return Contents(tuple(data), uninspected)
 
 
-async def _names_in(cloud: Cloud, endpoint: Endpoint, path: str, query: dict[str, str]) -> list[str]:
-    collection = path.rpartition("/")[2]
-    target = path.removeprefix("/v2") if endpoint.url.endswith("/v2") else path
+async def _data_in(cloud: Cloud, endpoint: Endpoint, project: str) -> AsyncIterator[tuple[str, str]]:
+    """Yield the label and the name of each item."""
+    responses: dict[str, JsonObject] = {}
 
-    items = (await cloud.call(endpoint, "GET", f"{target}?{urlencode(query)}")).get(collection)
-    if not isinstance(items, list):
-        raise InvalidResponse(f"GET {path}", f"its response has no {collection}")
-    return [item.get("name") or item["id"] for item in items]
+    for query in QUERIES[endpoint.type]:
+        first = query.target.format(project=quoted(project))
+        target = first if is_offered(query, responses) else None
+
+        while target:
+            if target not in responses:
+                responses[target] = await cloud.call(endpoint, "GET", target)
+            for name in names_in(query, responses[target], project):
+                yield query.label, name
+
+            marker = next_marker(query, responses[target])
+            target = marker and f"{first}&marker={quoted(marker)}"

@@ -1,5 +1,6 @@
 """Rules for QuotasReady and VolumeTypesReady. Each setting is applied without waiting for the others."""
 
+import math
 from collections.abc import Iterator
 from typing import Final
 
@@ -27,26 +28,41 @@ def removed_keys(resource: KeystoneProject, service: Service) -> list[str]:
     return sorted(name.removeprefix(f"{service}.") for name in removed if name.startswith(f"{service}."))
 
 
+def _size(limit: int) -> float:
+    return math.inf if limit == UNLIMITED else limit
+
+
+def _kept(quota: Quota) -> dict[str, int]:
+    """Return the limits that stay although their lines are gone, because the default would lift them."""
+    limits = {key: limit for key, limit in quota.limits.items() if key in quota.defaults}
+    return {key: limit for key, limit in limits.items() if _size(limit) < _size(quota.defaults[key])}
+
+
 def _targets(resource: KeystoneProject, quota: Quota) -> dict[str, int]:
     """Return the desired limit of each key that the service knows."""
-    desired = {**quota.defaults, **declared_limits(resource)[quota.service]}
+    desired = {**quota.defaults, **_kept(quota), **declared_limits(resource)[quota.service]}
     return {key: limit for key, limit in desired.items() if key in quota.limits}
 
 
-def _lowest_possible(quota: Quota, key: str, limit: int) -> int:
-    """The services refuse a limit below the current use. A limit at that use also lets nothing be added."""
-    return limit if limit == UNLIMITED else max(limit, quota.used.get(key, 0))
+def _nearest_possible(quota: Quota, key: str, limit: int) -> int:
+    """Cinder refuses a limit below the current use. Any limit up to that use also lets nothing be added."""
+    used = quota.used.get(key, 0)
+    return limit if _size(limit) >= used else min(quota.limits[key], used, key=_size)
 
 
 def quota_step(resource: KeystoneProject, services: Services) -> SetQuota | Waiting | None:
+    failed = {fault.endpoint for fault in services.quota_faults}
+
     for quota in services.quotas:
-        possible = {key: _lowest_possible(quota, key, limit) for key, limit in _targets(resource, quota).items()}
+        possible = {key: _nearest_possible(quota, key, limit) for key, limit in _targets(resource, quota).items()}
         changes = {key: limit for key, limit in sorted(possible.items()) if quota.limits[key] != limit}
-        if changes and quota.service not in services.quota_faults:
+        if changes and quota.endpoint not in failed:
             return SetQuota(quota, changes)
 
-    obstacles = (*services.quota_faults.values(), *_unknown_keys(resource, services), *_below_use(resource, services))
-    return joined(obstacles)
+    faults = (fault.obstacle for fault in services.quota_faults)
+    return joined(
+        (*faults, *_unknown_keys(resource, services), *_below_use(resource, services), *_lost_lines(services))
+    )
 
 
 def _unknown_keys(resource: KeystoneProject, services: Services) -> Iterator[Waiting]:
@@ -60,21 +76,33 @@ def _unknown_keys(resource: KeystoneProject, services: Services) -> Iterator[Wai
 def _below_use(resource: KeystoneProject, services: Services) -> Iterator[Waiting]:
     for quota in services.quotas:
         for key, limit in sorted(_targets(resource, quota).items()):
-            if (used := _lowest_possible(quota, key, limit)) != limit:
+            if _nearest_possible(quota, key, limit) != limit:
                 why = (
-                    f"the project uses {used} {key} in {quota.endpoint}, which is above the limit of {limit}."
-                    " It can add none. Free some, or raise the limit"
+                    f"the project uses {quota.used[key]} {key} in {quota.endpoint}, which is above the limit of"
+                    f" {limit}. It can add none. Free some, or raise the limit"
                 )
                 yield Waiting("QuotaBelowUsage", why, after=POLL)
 
 
+def _lost_lines(services: Services) -> Iterator[Waiting]:
+    for quota in services.quotas:
+        for key, limit in sorted(_kept(quota).items()):
+            why = (
+                f"{key} is no longer declared, and stays at {limit} in {quota.endpoint}, because its default is higher."
+                f" In spec.quotas.{quota.service}, write `{key}: {limit}` to keep the limit, or"
+                f" `{key}: {quota.defaults[key]}` to lift it"
+            )
+            yield Waiting("QuotaLineRemoved", why, after=POLL * 10)
+
+
 def managed_keys(resource: KeystoneProject, services: Services | None) -> set[str]:
-    """Return the keys to record: the declared ones, and the removed ones that are not back at their defaults."""
+    """Return the keys to record: the declared ones, and the removed ones until every region has their defaults."""
     keys = declared_keys(resource) | set(resource.applied.quotas or ())
     if services is None:
         return keys
 
-    for service in declared_limits(resource).keys() - services.quota_faults.keys():
+    unread = services.partly_disabled | {fault.service for fault in services.quota_faults}
+    for service in declared_limits(resource).keys() - unread:
         quotas = [quota for quota in services.quotas if quota.service == service]
         for key in removed_keys(resource, service):
             if all(quota.limits.get(key) == quota.defaults.get(key, quota.limits.get(key)) for quota in quotas):
@@ -83,15 +111,17 @@ def managed_keys(resource: KeystoneProject, services: Services | None) -> set[st
 
 
 def type_step(resource: KeystoneProject, services: Services) -> SetTypeAccess | Waiting | None:
-    if services.type_fault:
-        return services.type_fault
-
     declared = resource.spec.volume_types or ()
-    private = [item for item in services.types if not item.is_public]
+    failed = {fault.endpoint for fault in services.type_faults}
+
+    private = [item for item in services.types if not item.is_public and item.endpoint not in failed]
     unwanted = [item for item in private if item.has_access and item.name not in declared]
     wanted = [item for item in private if not item.has_access and item.name in declared and not item.is_removed]
     if changes := (*unwanted, *wanted):
         return SetTypeAccess(changes[0])
+
+    if services.type_faults:  # a region that was not read may have the missing types
+        return joined(tuple(fault.obstacle for fault in services.type_faults))
 
     usable = {item.name for item in services.types if not item.is_removed}
     if missing := [repr(name) for name in declared if name not in usable]:
@@ -103,10 +133,13 @@ def type_step(resource: KeystoneProject, services: Services) -> SetTypeAccess | 
 
 
 def managed_types(resource: KeystoneProject, services: Services | None) -> set[str]:
-    """Return the types to record: the declared ones, and the removed ones that the project can still use."""
+    """Return the types to record: the declared ones, and the removed ones that the project may still be able to use.
+
+    That includes a public type. Cinder hides its access list, which applies again once the type is private.
+    """
     recorded = set(resource.applied.volume_types or ())
-    if services is not None and services.type_fault is None:
-        recorded &= {item.name for item in services.types if item.has_access and not item.is_public}
+    if services is not None and not services.type_faults and "volume" not in services.partly_disabled:
+        recorded &= {item.name for item in services.types if item.has_access}
     return recorded | set(resource.spec.volume_types or ())
 
 

@@ -6,33 +6,34 @@ from datetime import timedelta
 from moorage.core.outcome import Waiting
 from moorage.keystone.project.cloud import Cloud
 from moorage.keystone.types.project import KeystoneProject, Service
-from moorage.openstack.catalog import Endpoint
+from moorage.openstack.catalog import Endpoint, types_with_disabled_region
 from moorage.openstack.identity.errors import IdentityError
 
 from .decide import POLL, declared_limits, removed_keys
 from .quotas import APIS, read_quota
-from .state import Quota, Services
+from .state import Quota, ServiceFault, Services, TypeAccess
 from .volume_types import read_types
 
 
 async def read_services(cloud: Cloud, resource: KeystoneProject, project: str, max_age: timedelta) -> Services:
-    catalog = await cloud.endpoints(max_age)
+    disabled = types_with_disabled_region(await cloud.catalog(max_age))
+    partly_disabled = frozenset(service for service, api in APIS.items() if api.type in disabled)
 
     quotas: list[Quota] = []
-    faults: dict[Service, Waiting] = {}
+    faults: list[ServiceFault] = []
     for service, limits in declared_limits(resource).items():
         removed = removed_keys(resource, service)
-        endpoints = [item for item in catalog if item.type == APIS[service].type] if limits or removed else []
+        endpoints = await _endpoints(cloud, service, max_age) if limits or removed else []
         if limits and not endpoints:
-            faults[service] = _absent(service)
+            faults.append(_absent(service))
 
         for endpoint in endpoints:
             try:
                 quotas.append(await read_quota(cloud, service, endpoint, project, removed))
             except IdentityError as error:
-                faults[service] = unavailable(endpoint, error)
+                faults.append(ServiceFault(service, endpoint, unavailable(endpoint, error)))
 
-    services = Services(tuple(quotas), faults)
+    services = Services(tuple(quotas), tuple(faults), partly_disabled=partly_disabled)
     return await _with_types(services, cloud, resource, project, max_age)
 
 
@@ -43,22 +44,28 @@ async def _with_types(
     if not names:
         return services
 
-    endpoints = [item for item in await cloud.endpoints(max_age) if item.type == APIS["volume"].type]
+    endpoints = await _endpoints(cloud, "volume", max_age)
     if not endpoints and resource.spec.volume_types:
-        return replace(services, type_fault=_absent("volume"))
+        return replace(services, type_faults=(_absent("volume"),))
 
+    types: list[TypeAccess] = []
+    faults: list[ServiceFault] = []
     for endpoint in endpoints:
         try:
-            services = replace(
-                services, types=(*services.types, *await read_types(cloud, endpoint, project, names, max_age))
-            )
+            types += await read_types(cloud, endpoint, project, names, max_age)
         except IdentityError as error:
-            return replace(services, type_fault=unavailable(endpoint, error))
-    return services
+            faults.append(ServiceFault("volume", endpoint, unavailable(endpoint, error)))
+
+    return replace(services, types=tuple(types), type_faults=tuple(faults))
 
 
-def _absent(service: Service) -> Waiting:
-    return Waiting("ServiceNotInCatalog", f"Keystone's catalog has no {APIS[service].type} service", after=POLL / 3)
+async def _endpoints(cloud: Cloud, service: Service, max_age: timedelta) -> list[Endpoint]:
+    return [item for item in await cloud.endpoints(max_age) if item.type == APIS[service].type]
+
+
+def _absent(service: Service) -> ServiceFault:
+    why = f"Keystone's catalog has no {APIS[service].type} service"
+    return ServiceFault(service, None, Waiting("ServiceNotInCatalog", why, after=POLL / 3))
 
 
 def unavailable(endpoint: Endpoint, error: IdentityError) -> Waiting:

@@ -6,54 +6,66 @@ from typing import Final, NamedTuple
 from moorage.core.meta import JsonObject, text_at
 from moorage.keystone.project.cloud import FRESH_FOR, Cloud
 from moorage.keystone.types.project import Service
-from moorage.openstack.catalog import Endpoint
-from moorage.openstack.identity.errors import NotFound
+from moorage.openstack.catalog import Endpoint, NotCreated
 from moorage.openstack.identity.requests import member, quoted
 
 from .state import Quota
 
 
 class _Api(NamedTuple):
-    """How one service spells the same three requests."""
+    """How one service spells the same three requests.
+
+    Args:
+        can_force: whether it sets a limit below the current use on request. Otherwise that use is read too.
+    """
 
     type: str
     path: str
-    with_usage: str
     defaults: str
     body: str
-    used: str
+    can_force: bool
 
 
 APIS: Final[dict[Service, _Api]] = {
-    "volume": _Api("block-storage", "/os-quota-sets", "?usage=True", "/defaults", "quota_set", "in_use"),
-    "compute": _Api("compute", "/os-quota-sets", "/detail", "/defaults", "quota_set", "in_use"),
-    "network": _Api("network", "/v2.0/quotas", "/details", "/default", "quota", "used"),
+    "volume": _Api("block-storage", "/v3/os-quota-sets", "/defaults", "quota_set", can_force=False),
+    "compute": _Api("compute", "/v2.1/os-quota-sets", "/defaults", "quota_set", can_force=True),
+    "network": _Api("network", "/v2.0/quotas", "/default", "quota", can_force=True),
 }
 
 
 async def read_quota(
     cloud: Cloud, service: Service, endpoint: Endpoint, project: str, removed: Collection[str] = ()
 ) -> Quota:
-    """Read the limits and their use, and the defaults of the `removed` keys."""
-    api = APIS[service]
+    """Read the limits, and the defaults of the `removed` keys."""
     try:
-        response = await cloud.call(endpoint, "GET", _path(service, endpoint, project) + api.with_usage)
-    except NotFound:  # a plan's project does not exist yet
+        limits, used = await _read_limits(cloud, APIS[service], endpoint, project)
+    except NotCreated:
         return Quota(service, endpoint, await read_defaults(cloud, service, endpoint), {}, {})
-
-    details = {key: item for key, item in member(response, api.body).items() if isinstance(item, dict)}
-    limits = {key: item["limit"] for key, item in details.items()}
-    used = {key: (item.get(api.used) or 0) + max(item.get("reserved") or 0, 0) for key, item in details.items()}
 
     defaults = await read_defaults(cloud, service, endpoint) if removed else {}
     return Quota(service, endpoint, limits, used, {key: defaults[key] for key in removed if key in defaults})
+
+
+async def _read_limits(
+    cloud: Cloud, api: _Api, endpoint: Endpoint, project: str
+) -> tuple[dict[str, int], dict[str, int]]:
+    """Return the limits, and the use that they cannot go below."""
+    if api.can_force:
+        return _limits(await cloud.call(endpoint, "GET", _path(api, project)), api), {}
+
+    response = await cloud.call(endpoint, "GET", f"{_path(api, project)}?usage=True")
+    details = {key: item for key, item in member(response, api.body).items() if isinstance(item, dict)}
+
+    limits = {key: item["limit"] for key, item in details.items()}
+    used = {key: (item.get("in_use") or 0) + max(item.get("reserved") or 0, 0) for key, item in details.items()}
+    return limits, used
 
 
 async def read_defaults(cloud: Cloud, service: Service, endpoint: Endpoint) -> dict[str, int]:
     """The defaults are the same for all projects, but the request must name one that exists."""
     api = APIS[service]
     any_project = text_at(await cloud.identity.own_holder(), "project", "id") or "default"
-    path = _path(service, endpoint, any_project) + api.defaults
+    path = _path(api, any_project) + api.defaults
 
     response = await cloud.shared((endpoint, "defaults"), FRESH_FOR, lambda: cloud.call(endpoint, "GET", path))
     return _limits(response, api)
@@ -62,14 +74,12 @@ async def read_defaults(cloud: Cloud, service: Service, endpoint: Endpoint) -> d
 async def set_quota(cloud: Cloud, quota: Quota, project: str, limits: Mapping[str, int]) -> dict[str, int]:
     """Change some limits, and return those that the service reports afterwards."""
     api = APIS[quota.service]
-    path = _path(quota.service, quota.endpoint, project)
-    return _limits(await cloud.call(quota.endpoint, "PUT", path, {api.body: dict(limits)}), api)
+    fields = {**limits, "force": True} if api.can_force else dict(limits)
+    return _limits(await cloud.call(quota.endpoint, "PUT", _path(api, project), {api.body: fields}), api)
 
 
-def _path(service: Service, endpoint: Endpoint, project: str) -> str:
-    path = APIS[service].path
-    has_version = endpoint.url.endswith("/v2.0")
-    return f"{path.removeprefix('/v2.0') if has_version else path}/{quoted(project)}"
+def _path(api: _Api, project: str) -> str:
+    return f"{api.path}/{quoted(project)}"
 
 
 def _limits(response: JsonObject, api: _Api) -> dict[str, int]:

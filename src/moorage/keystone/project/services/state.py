@@ -1,7 +1,7 @@
 """What the services other than Keystone have for a project, and the plans that change it."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
 from moorage.core.outcome import Waiting
@@ -13,7 +13,12 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Quota:
-    """A project's limits in one service of one region. `defaults` has only the keys that are to be reset."""
+    """A project's limits in one service of one region.
+
+    Args:
+        used: the current use, if the service refuses a limit below it.
+        defaults: those of the keys that are no longer declared.
+    """
 
     service: Service
     endpoint: Endpoint
@@ -34,14 +39,27 @@ class TypeAccess:
     has_access: bool
 
 
+class ServiceFault(NamedTuple):
+    """Why one server cannot be used. `endpoint` is None if the catalog lacks the service."""
+
+    service: Service
+    endpoint: Endpoint | None
+    obstacle: Waiting
+
+
 @dataclass(frozen=True, slots=True)
 class Services:
-    """What the other services have for a project. A failed request concerns only its own service."""
+    """What the other services have for a project. A failed request concerns only its own service and region.
+
+    Args:
+        partly_disabled: the services with a disabled region, which was not read.
+    """
 
     quotas: tuple[Quota, ...] = ()
-    quota_faults: Mapping[Service, Waiting] = field(default_factory=dict)
+    quota_faults: tuple[ServiceFault, ...] = ()
     types: tuple[TypeAccess, ...] = ()
-    type_fault: Waiting | None = None
+    type_faults: tuple[ServiceFault, ...] = ()
+    partly_disabled: frozenset[Service] = frozenset()
 
 
 class Contents(NamedTuple):

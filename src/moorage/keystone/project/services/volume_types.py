@@ -21,7 +21,7 @@ async def read_types(
 ) -> list[TypeAccess]:
     """Describe the types that have these names, or all types."""
     listed = await cloud.shared(
-        (endpoint, "types"), max_age, lambda: cloud.call(endpoint, "GET", "/types?is_public=None")
+        (endpoint, "types"), max_age, lambda: cloud.call(endpoint, "GET", "/v3/types?is_public=None")
     )
 
     found = []
@@ -38,7 +38,7 @@ async def read_types(
 
 async def _projects_with(cloud: Cloud, endpoint: Endpoint, type_id: str, max_age: timedelta) -> set[str]:
     async def read() -> set[str]:
-        response = await cloud.call(endpoint, "GET", f"/types/{quoted(type_id)}/os-volume-type-access")
+        response = await cloud.call(endpoint, "GET", f"/v3/types/{quoted(type_id)}/os-volume-type-access")
         return {item["project_id"] for item in response.get("volume_type_access", ())}
 
     return await cloud.shared((endpoint, type_id), max_age, read)
@@ -47,7 +47,9 @@ async def _projects_with(cloud: Cloud, endpoint: Endpoint, type_id: str, max_age
 async def toggle_access(cloud: Cloud, access: TypeAccess, project: str) -> None:
     action, is_done_already = ("removeProjectAccess", NotFound) if access.has_access else ("addProjectAccess", Conflict)
     with suppress(is_done_already):
-        await cloud.call(access.endpoint, "POST", f"/types/{quoted(access.id)}/action", {action: {"project": project}})
+        await cloud.call(
+            access.endpoint, "POST", f"/v3/types/{quoted(access.id)}/action", {action: {"project": project}}
+        )
 
     projects: set[str] = cloud.reads.peek((access.endpoint, access.id)) or set()
     updated = projects - {project} if access.has_access else projects | {project}
