@@ -106,7 +106,7 @@ def command(
     in FOLDER defines is refused.
 
     A backend refers to the Keystone, ExternalKeystone or Cinder in FOLDER, if there is exactly one, and takes its
-    namespace.
+    namespace. A project also looks in the two folders above FOLDER.
 
     With --url, `init ldap` reads the directory and writes a backend that needs no edit. It shows a few users and
     groups, and says what it guessed. The manifest contains the bind password, unless it is printed on a terminal.
@@ -168,10 +168,11 @@ def _next_step(destination: Destination, out: Path, new_project: str) -> str:
 
     `new_project` is in the backend's own domain, so it can be created only after the first apply.
     """
-    from moorage.app.starters.parents import find_parent
+    from moorage.app.starters.parents import find_parent, project_root
 
-    folder = shlex.quote(str(out))
-    state = shlex.quote(f"{out.resolve().name}.state")
+    root = project_root(out, (destination.parent.kind,)) if destination.starter == "project" else out
+    folder = shlex.quote(str(root))
+    state = shlex.quote(f"{root.resolve().name}.state")
     apply = f"moorage apply {folder} --os-cloud kolla-admin --state {state} --current /etc/kolla"
     export = f"moorage export {folder} --layout kolla-native --out /etc/kolla"
 

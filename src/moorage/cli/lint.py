@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 @click.option(
     "--old",
     multiple=True,
-    help="Stored objects. A manifest with the same name is checked as an update, and changed roles are listed.",
+    help="Stored objects. A manifest with the same name is checked as an update. Lists changed roles and quotas.",
     shell_complete=completers.paths,
 )
 @click.option("--prune", is_flag=True, help="Warn about objects that are only in --old, which a sync would delete.")
@@ -71,8 +71,8 @@ def command(
             print_stderr(str(note))
         for finding in result.findings:
             click.echo(printable(f"{_where(finding)}: {finding.severity}: {finding.message}"))
-        for role in result.roles:
-            click.echo(printable(str(role)))
+        for change in (*result.roles, *result.settings):
+            click.echo(printable(str(change)))
 
         errors = sum(1 for finding in result.findings if finding.severity == "error")
         warnings = len(result.findings) - errors

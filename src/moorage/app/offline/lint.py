@@ -2,10 +2,9 @@
 
 import unicodedata
 from collections.abc import Iterator, Sequence
-from typing import Literal
 
 from moorage.app.offline.limits import with_way_on
-from moorage.app.offline.team_files import intruders
+from moorage.app.offline.team_files import team_file_errors
 from moorage.app.systems import admissions_of
 from moorage.core.masked_text import MASKED, masked_fields
 from moorage.core.meta import JsonObject, Key, value_at
@@ -21,7 +20,8 @@ from moorage.schema.fielderror import FieldError
 
 _DATA_KINDS = ("Secret", "ConfigMap")
 _CINDER_KINDS = frozenset({"Cinder", "CinderBackend", "CinderBackupBackend"})
-_ROLE_KINDS = frozenset({"KeystoneIdentityBackend", "KeystoneProject"})
+_PROJECT = "KeystoneProject"
+_ROLE_KINDS = frozenset({"KeystoneIdentityBackend", _PROJECT})
 _REMOVED = "is only in the old manifests, so a sync that prunes would delete it"
 _PLAIN_METADATA = frozenset({"name", "namespace"})
 
@@ -51,7 +51,7 @@ def _lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool, upgrad
 
     findings = [finding for finding in result.findings if finding.rule != REMARK]
     notes += (_as_note(finding) for finding in result.findings if finding.rule == REMARK)
-    findings += (_finding(item, "error", "", "TeamFile", why) for item, why in intruders(given, paths, stored, old))
+    findings += team_file_errors(given, paths, stored, old)
     if upgrade:
         findings += _upgrade_warnings(given)
 
@@ -60,13 +60,33 @@ def _lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool, upgrad
     for item in stored:
         if (item.kind, item.key) in kept:
             continue
-        if prune:
-            findings.append(_finding(item, "warning", "", "Removed", _removal(item)))
-        else:
+        if not prune:
             notes.append(Note(item.file, f"{item.kind} {item.key.name} {_REMOVED}"))
+        elif item.kind == _PROJECT:  # this offboards a team and deletes no data, so it must pass --strict
+            notes.append(Note(item.file, f"{item.kind} {item.key.name} {_removal(item)}"))
+        else:
+            findings.append(Finding.at(item, "warning", "", "Removed", _removal(item)))
 
-    roles = _role_changes(given, stored) if old and result.valid() else ()
-    return result._replace(findings=tuple(findings), notes=tuple(notes), roles=roles)
+    is_listed = bool(old) and result.valid()
+    roles = _role_changes(given, stored) if is_listed else ()
+    result = result._replace(findings=tuple(findings), notes=tuple(notes), roles=roles)
+    if any(item.kind == _PROJECT for item in (*given, *stored)):
+        return _with_project_changes(result, given, stored, prune=prune, is_listed=is_listed)
+    return result
+
+
+def _with_project_changes(
+    result: LintResult, given: Sequence[Manifest], stored: Sequence[Manifest], *, prune: bool, is_listed: bool
+) -> LintResult:
+    from . import project_changes  # loads Keystone's models
+
+    findings = project_changes.without_moved_roles(result.findings, given, stored)
+    findings += project_changes.outlasting_roles(given, stored, prune=prune)
+    findings += project_changes.replaced_projects(given, stored)
+
+    notes = (*result.notes, *project_changes.repetition_notes(given))
+    settings = tuple(project_changes.setting_changes(given, stored)) if is_listed else ()
+    return result._replace(findings=tuple(findings), notes=notes, settings=settings)
 
 
 def _as_note(finding: Finding) -> Note:
@@ -92,7 +112,7 @@ def _upgrade_warnings(given: Sequence[Manifest]) -> Iterator[Finding]:
     for obj in (*stored.admitted, *stored.others):
         if item := places.get((obj["kind"], Manifest("", 0, obj).key)):
             for path, message in upgrade_warnings(obj):
-                yield _finding(item, "warning", path, "Upgrade", message)
+                yield Finding.at(item, "warning", path, "Upgrade", message)
 
 
 def _curly_quotes(given: Sequence[Manifest]) -> Iterator[Note]:
@@ -164,15 +184,15 @@ def _admit(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResul
 
         if is_ours or _is_data(item.object):
             errors = _server_errors(item.object, previous.get((item.kind, item.key)))
-            findings += [_finding(item, "error", error.path, error.type.value, error.message) for error in errors]
+            findings += [Finding.at(item, "error", error.path, error.type.value, error.message) for error in errors]
             findings += [
-                _finding(item, "error", path, "Unfilled", f"{path}: is still the placeholder {text}")
+                Finding.at(item, "error", path, "Unfilled", f"{path}: is still the placeholder {text}")
                 for path, text in unfilled(item.object)
             ]
-            findings += [_finding(item, "warning", *found) for found in gitops.suspect_values(item.object)]
+            findings += [Finding.at(item, "warning", *found) for found in gitops.suspect_values(item.object)]
         elif meant := _misspelt_data_kind(item.object):
             findings.append(
-                _finding(item, "error", "kind", "UnknownKind", f"no kind {item.kind}; did you mean {meant}?")
+                Finding.at(item, "error", "kind", "UnknownKind", f"no kind {item.kind}; did you mean {meant}?")
             )
 
         if errors:
@@ -195,9 +215,9 @@ def _masked_errors(item: Manifest) -> list[Finding]:
     if isinstance(annotations, dict) and REDACTED in annotations:
         path = f"metadata.annotations[{REDACTED}]"
         fix = "values were replaced by ***; get the object again with --show-secrets"
-        return [_finding(item, "error", path, "Redacted", f"{path}: {fix}")]
+        return [Finding.at(item, "error", path, "Redacted", f"{path}: {fix}")]
 
-    return [_finding(item, "error", path, "Redacted", f"{path}: {MASKED}") for path in masked_fields(item.object)]
+    return [Finding.at(item, "error", path, "Redacted", f"{path}: {MASKED}") for path in masked_fields(item.object)]
 
 
 def _is_data(obj: JsonObject) -> bool:
@@ -218,12 +238,6 @@ def _server_errors(obj: JsonObject, old: JsonObject | None) -> Sequence[FieldErr
     from moorage.app.offline import builtin_rules
 
     return builtin_rules.data_errors(obj, old) if _is_data(obj) else builtin_rules.metadata_errors(obj)
-
-
-def _finding(item: Manifest, severity: Literal["error", "warning"], path: str, rule: str, message: str) -> Finding:
-    return Finding(
-        item.file, item.document, item.kind, item.key.namespace, item.key.name, severity, path, rule, message
-    )
 
 
 def _release_findings(result: LintResult, given: Sequence[Manifest], stored: Sequence[JsonObject]) -> Iterator[Finding]:
@@ -249,9 +263,9 @@ def _release_findings(result: LintResult, given: Sequence[Manifest], stored: Seq
         before = spec.model_copy(update={"extra_options": old_options.get(backend.key)})
         for error in release_errors(spec, keystone):
             if error not in release_errors(before, keystone):
-                yield _finding(item, "error", error.path, str(error.cause()["reason"]), error.message)
+                yield Finding.at(item, "error", error.path, str(error.cause()["reason"]), error.message)
         for text in release_warnings(spec, keystone):
-            yield _finding(item, "warning", path_of(text), "Warning", text)
+            yield Finding.at(item, "warning", path_of(text), "Warning", text)
 
 
 def _user_id_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator[Finding]:
@@ -270,7 +284,7 @@ def _user_id_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator
     for backend in backends:
         for text in find_warnings(KIND.parse({**backend.object, "status": {}}).spec):
             if item := places.get((backend.kind, backend.key)):
-                yield _finding(item, "warning", path_of(text), "Warning", text)
+                yield Finding.at(item, "warning", path_of(text), "Warning", text)
 
 
 def _kind_warnings(given: Sequence[Manifest]) -> Iterator[Finding]:
@@ -285,14 +299,16 @@ def _kind_warnings(given: Sequence[Manifest]) -> Iterator[Finding]:
             continue
         if item.key._replace(name=keystone_key(item.object).name) in only_external:
             path = "spec.keystoneRef.kind"
-            yield _finding(item, "warning", path, "Warning", f"{path}: the reference is to a Keystone; {MISSING_KIND}")
+            yield Finding.at(
+                item, "warning", path, "Warning", f"{path}: the reference is to a Keystone; {MISSING_KIND}"
+            )
 
 
 def _combination_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator[Finding]:
     places = {(item.kind, item.key): item for item in given}
     for kind, key, text in _suspect_combinations(result):
         if item := places.get((kind, key)):
-            yield _finding(item, "warning", path_of(text), rule_of(text), text)
+            yield Finding.at(item, "warning", path_of(text), rule_of(text), text)
 
 
 def _suspect_combinations(result: LintResult) -> Iterator[tuple[str, Key, str]]:
@@ -317,7 +333,7 @@ def _secret_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator[
     places = {(item.kind, item.key): item for item in reversed(given)}
     for kind, key, why in _unusable_secrets(result):
         if item := places.get((kind, key)):
-            yield _finding(item, "warning", why.partition(":")[0], "Secret", why)
+            yield Finding.at(item, "warning", why.partition(":")[0], "Secret", why)
 
 
 def _unusable_secrets(result: LintResult) -> Iterator[tuple[str, Key, str]]:

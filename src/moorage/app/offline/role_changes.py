@@ -11,6 +11,8 @@ from moorage.keystone.types.project import KIND as PROJECT
 from moorage.runtime.manifests.files import Manifest
 from moorage.runtime.manifests.offline import RoleChange
 
+from .repeated_roles import comparable
+
 
 class _Role(NamedTuple):
     """It is the same role whether a backend or a project declares it."""
@@ -41,4 +43,4 @@ def _identity(role: DeclaredRole, names: dict[Key, str]) -> _Role:
     assignment = role.assignment
     if role.manifest.kind == PROJECT.kind and assignment.project and role.manifest.key in names:
         assignment = replace(assignment, project=replace(assignment.project, name=names[role.manifest.key]))
-    return _Role(role.backend, assignment)
+    return _Role(role.backend, comparable(assignment))

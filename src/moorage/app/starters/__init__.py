@@ -14,7 +14,7 @@ from moorage.core.meta import text_at
 from moorage.keystone.importing.result import resource_name
 
 from .blocks import JOINED_VALUES
-from .parents import Destination, Parent, find_parent, project_fields
+from .parents import Destination, Parent, find_parent, project_fields, project_root
 from .public_access import NO_ACCESS, PublicAccess
 from .scalars import scalar
 
@@ -76,9 +76,11 @@ def starter_file(
 
         return destination.file_name, example_manifests(destination)
 
+    is_project = destination.starter == "project"
+    root = project_root(folder, _KEYSTONES) if is_project and folder else folder
     text = Template(files(__name__).joinpath(f"{destination.starter}.yaml.in").read_text()).substitute(
         _parent_fields(destination.parent, destination.name) if destination.parent.kind else {},
-        **(project_fields(folder, destination, name or destination.name) if destination.starter == "project" else {}),
+        **(project_fields(root, destination, name or destination.name) if is_project else {}),
         name=scalar(destination.name),
         prefix=destination.name,
         namespace=scalar(destination.namespace),
@@ -99,6 +101,7 @@ def destination_of(kind: str, name: str | None, namespace: str | None, folder: P
     name = STARTERS[chosen].name if name is None else name
     if chosen == "project":  # a team's name may have any characters, such as those of its group
         name = resource_name(name)
+        folder = folder and project_root(folder, _KEYSTONES)
 
     kinds = STARTERS[chosen].parent_kinds
     parent = find_parent(folder, kinds, namespace) if kinds else _NO_PARENT

@@ -1,15 +1,29 @@
 """The manifests of one imported file, and what the user must know about them."""
 
 import re
+import unicodedata
 from dataclasses import dataclass, field
+from typing import Final
 
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.types.backend import KIND
 
+_LATIN: Final = str.maketrans(
+    {"æ": "ae", "œ": "oe", "ø": "o", "ł": "l", "đ": "d", "ð": "d", "þ": "th", "\N{LATIN SMALL LETTER DOTLESS I}": "i"}
+)
+"""The common letters that Unicode does not split into a base letter and an accent."""
+
+
+def ascii_name(title: str) -> str:
+    """Reduce any text to a DNS label, or to "" if it has no Latin letter or digit. Letters lose only their accents."""
+    letters = unicodedata.normalize("NFKD", title).casefold().translate(_LATIN)
+    plain = "".join(letter for letter in letters if not unicodedata.combining(letter))
+    return re.sub(r"[^a-z0-9]+", "-", plain)[:63].strip("-")
+
 
 def resource_name(title: str) -> str:
-    """Reduce any text to a DNS label, which is also safe as a file name."""
-    return re.sub(r"[^a-z0-9]+", "-", title.lower())[:63].strip("-") or "imported"
+    """Return a valid name for a resource, which is also safe as a file name."""
+    return ascii_name(title) or "imported"
 
 
 @dataclass(slots=True)

@@ -38,11 +38,13 @@ def _children(node: yaml.Node) -> dict[str, tuple[yaml.Node, yaml.Node]]:
     return {}
 
 
-@lru_cache(maxsize=1)
 def _documents(file: str) -> list[yaml.Node]:
     if file == "-" or not Path(file).is_file():
         return []
     try:
-        return compose_all(text_of(file))
+        return _composed(text_of(file))
     except InputError, Unreadable:
         return []
+
+
+_composed = lru_cache(maxsize=1)(compose_all)

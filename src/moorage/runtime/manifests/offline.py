@@ -1,5 +1,6 @@
 """Run defaulting, schema validation and admission on manifests without an API server."""
 
+import json
 import re
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from contextlib import suppress
@@ -12,7 +13,7 @@ from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject, Key
 from moorage.core.redaction import without_credentials
 from moorage.core.spelling import did_you_mean
-from moorage.runtime.manifests.files import Note
+from moorage.runtime.manifests.files import Manifest, Note
 from moorage.runtime.overrides import override_warnings
 from moorage.schema.fielderror import FieldError, invalid, required
 from moorage.schema.review import Admission, Remark, Review
@@ -40,6 +41,10 @@ class Finding(NamedTuple):
     rule: str
     message: str
 
+    @classmethod
+    def at(cls, item: Manifest, severity: Literal["error", "warning"], path: str, rule: str, message: str) -> Finding:
+        return cls(item.file, item.document, item.kind, *item.key, severity, path, rule, message)
+
 
 class RoleChange(NamedTuple):
     """A role assignment that is "added" or "removed", in words."""
@@ -53,6 +58,25 @@ class RoleChange(NamedTuple):
         return f"{self.file}: {self.change} {self.assignment}, in backend {self.backend}"
 
 
+class SettingChange(NamedTuple):
+    """An edit of a project's name, `enabled`, quotas or volume types. None means that the field is not set."""
+
+    project: str
+    path: str
+    before: object
+    after: object
+    effect: str
+    file: str
+
+    def __str__(self) -> str:
+        old, new = (
+            "(not set)" if value is None else json.dumps(value, ensure_ascii=False)
+            for value in (self.before, self.after)
+        )
+        effect = f"; {self.effect}" if self.effect else ""
+        return f"{self.file}: changed {self.path} of KeystoneProject {self.project}: {old} -> {new}{effect}"
+
+
 class LintResult(NamedTuple):
     """`admitted` are the valid Moorage objects with their defaults, and `others` are Secrets and ConfigMaps."""
 
@@ -62,6 +86,7 @@ class LintResult(NamedTuple):
     others: tuple[JsonObject, ...] = ()
     notes: tuple[Note, ...] = ()
     roles: tuple[RoleChange, ...] = ()
+    settings: tuple[SettingChange, ...] = ()
 
     def valid(self, *, strict: bool = False) -> bool:
         return not any(strict or finding.severity == "error" for finding in self.findings)
@@ -70,7 +95,9 @@ class LintResult(NamedTuple):
         rows = [finding._asdict() for finding in self.findings]
         notes = {"notes": [note._asdict() for note in self.notes]} if self.notes else {}
         roles = {"roles": [role._asdict() for role in self.roles]} if self.roles else {}
-        return {"valid": self.valid(strict=strict), "objects": self.objects, "findings": rows, **notes, **roles}
+        settings = {"settings": [change._asdict() for change in self.settings]} if self.settings else {}
+        valid = self.valid(strict=strict)
+        return {"valid": valid, "objects": self.objects, "findings": rows, **notes, **roles, **settings}
 
 
 def unreadable(why: str) -> JsonObject:

@@ -10,7 +10,7 @@ from moorage.core.meta import JsonObject
 from moorage.core.yamlwrite import dump_all
 from moorage.keystone.backend.settings.reference import KEYSTONES
 from moorage.keystone.importing.projects import Draft, Part
-from moorage.keystone.importing.result import resource_name
+from moorage.keystone.importing.result import ascii_name, resource_name
 from moorage.keystone.types.project import KIND
 from moorage.runtime.manifests.files import Manifest
 
@@ -50,8 +50,7 @@ def _file_name(name: str) -> str:
 
 def _free_name(draft: Draft, taken: set[str], out: Path) -> str:
     name = resource_name(draft.project.name)
-    is_latin = any(letter.isascii() and letter.isalnum() for letter in draft.project.name)
-    for choice in (name, resource_name(f"{draft.domain}-{name}")) if is_latin else ():
+    for choice in (name, resource_name(f"{draft.domain}-{name}")) if ascii_name(draft.project.name) else ():
         if choice not in taken and not os.path.lexists(out / _file_name(choice)):
             return choice
     return resource_name(f"{name[:30]}-{draft.project.id}")
