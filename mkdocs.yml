@@ -147,6 +147,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - Systems:
           - reference/keystone-operations.md
           - reference/projects.md
+          - reference/project-import.md
           - reference/ldap.md
           - reference/federation.md
           - reference/providers.md

@@ -1,9 +1,11 @@
 """The roles that `--out` imports."""
 
 import pytest
+import yaml
 from tests.fakes.keystone.permissive import DEFAULT, ROLES, error, rule
 from tests.keystone.audit.imported import LDAP, specs
 from tests.keystone.audit.running import fill_in_and_lint
+from tests.keystone.project.harness import entry, manifest
 
 pytestmark = pytest.mark.integration
 
@@ -31,6 +33,25 @@ def corp(request, fake):
 def assert_left_out(run, folder):
     assert "not imported: the groups' roles and roleOwnership" in run("--out", "out").stderr
     assert not specs(folder / "out")["corp"].keys() & {"groups", "roleOwnership"}
+
+
+def test_role_that_a_projects_file_declares_is_left_to_it(fake, run, tmp_path):
+    fake.assignments = [
+        assignment(project()),
+        assignment(project(), {"id": "reader-id", "name": "reader"}),
+        assignment(project(), id="guests-id", name="guests"),
+    ]
+    reference = {"kind": "ExternalKeystone", "name": "keystone"}
+    team = manifest(reference, "lab", domainName="Default", groups=[entry("staff"), entry("guests")])
+    team["metadata"]["namespace"] = "openstack"
+    (tmp_path / "out/teams").mkdir(parents=True)
+    (tmp_path / "out/teams/lab.yaml").write_text(yaml.safe_dump(team))
+
+    run("--out", "out")
+
+    spec = specs(tmp_path / "out")["corp"]
+    created = [] if spec["type"] == "LDAP" else [{"name": "guests"}]
+    assert spec["groups"] == [*created, {"name": "staff", "roleAssignments": [{"role": "reader", "project": LAB}]}]
 
 
 def test_every_kind_is_imported(fake, run, tmp_path):

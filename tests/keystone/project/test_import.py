@@ -160,14 +160,88 @@ async def test_group_that_its_backend_cannot_find_is_left_out(cloud):
     assert "groups" not in (await cloud.run())["optics"]
 
 
-async def test_role_that_the_backend_also_declares_is_noted(cloud):
+ON_DOMAIN = {"role": "reader", "domain": True}
+
+
+async def declare_in_backend(cloud, *others):
+    """Apply a backend that gives `staff` the role member on `optics`, and return its file."""
     cloud.add("optics")
-    groups = [{"name": "staff", "roleAssignments": [{"role": "member", "project": {"name": "optics"}}]}]
-    await cloud.site.apply(merge_patch(directory(), {"spec": {"groups": groups}}))
+    groups = [{"name": "staff", "roleAssignments": [{"role": "member", "project": {"name": "optics"}}, *others]}]
+    await cloud.site.apply(merge_patch(directory(), {"spec": {"groups": groups, "roleOwnership": "All"}}))
+    return cloud.site.folder / "cloud.yaml"
+
+
+ENTRY = "    - project:\n        name: optics\n      role: member\n"
+
+
+async def test_role_moves_out_of_an_applied_backend_and_nothing_else_changes(cloud):
+    file = await declare_in_backend(cloud, ON_DOMAIN)
+    text = f"# Ask the platform team.\n{file.read_text()}\n\n# The end\n"
+    file.write_text(text)
+    file.chmod(0o640)
+
+    assert (await cloud.run())["optics"]["groups"] == [entry()]
+    assert (file.read_text(), file.stat().st_mode & 0o777) == (text.replace(ENTRY, ""), 0o640)
+    assert ENTRY in text
+    await cloud.check_nothing_would_change()
+
+    (cloud.out / "project-optics.yaml").write_text(yaml.safe_dump(project(mode="Adopt", groups=[])))
+    await cloud.site.change("apply", "-f", cloud.out, "--yes")
+    assert cloud.site.roles == {"reader"}
+
+
+async def test_role_stays_in_a_backend_that_cannot_lose_it_safely(cloud, tmp_path):
+    file = await declare_in_backend(cloud)
+    text = file.read_text()
+
+    async def check(reason, *words, out=cloud.out):
+        before = file.read_text()
+        await cloud.run(*words, "--out", out)
+
+        written = out / "project-optics.yaml"
+        assert ("groups" in written.read_text(), file.read_text()) == (False, before)
+        assert cloud.lines(reason)
+        written.unlink()
+
+    await check("outside the backend's folder", out=tmp_path / "elsewhere")
+    await check("outside the backend's folder", out=cloud.site.folder / ".hidden")
+
+    (cloud.site.folder / "copy.yaml").write_text(text)
+    await check("several files", "-f", cloud.site.folder)
+    (cloud.site.folder / "copy.yaml").unlink()
+
+    file.write_text(text.replace("role: member", "role: member  # until June"))
+    await check("has a comment")
+
+    file.write_text(
+        text.replace("role: member", "role: &role member") + "  extraOptions: {user_description_attribute: *role}\n"
+    )
+    await check("without changing more")
+
+    file.write_text(text)
+    (cloud.site.folder / "kustomization.yaml").write_text("resources: [cloud.yaml]\n")
+    await check("a kustomization")
+
+
+async def test_operators_backend_keeps_the_role_until_the_next_import(cloud):
+    file = await declare_in_backend(cloud)
+    text = file.read_text()
+    cloud.site.cloud.services.clear()  # without the state's record, the marked domain is an operator's
 
     assert (await cloud.run())["optics"]["groups"] == [entry()]
     assert cloud.lines("note: backend corp also declares")
-    await cloud.check_nothing_would_change()
+    await cloud.run("--domain", "Default")
+    assert file.read_text() == text
+
+    await cloud.run()
+    assert [*yaml.safe_load_all(file.read_text())][-1]["spec"]["groups"] == []
+
+
+async def test_accented_letters_stay_in_a_files_name(cloud):
+    for name in ("Équipe Données", "Łódź", "É"):
+        cloud.add(name)
+
+    assert (await cloud.run()).keys() == {"equipe-donnees", "lodz", "e"}
 
 
 async def test_names_stay_text_and_get_unique_resources(cloud):

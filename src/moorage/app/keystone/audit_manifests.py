@@ -1,5 +1,6 @@
 """Build the files of `keystone audit --out`. A backend that admission refuses is left out, with the reason."""
 
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -7,18 +8,23 @@ from moorage.app.export.current.deployment import Deployment
 from moorage.app.export.current.values import Rendered
 from moorage.app.keystone.import_backends import admission_findings, files_of, to_fill_in
 from moorage.app.keystone.import_sources import file_reader, settings_in
+from moorage.app.offline.repeated_roles import comparable
+from moorage.app.review.declared import declared_roles
 from moorage.core.errors import InputError
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, text_at
 from moorage.core.unfilled import unfilled
 from moorage.core.yamlwrite import dump_all
 from moorage.files import MEDIUM_FILE, read_limited
 from moorage.keystone.access.api import Api
 from moorage.keystone.audit import backends, external_keystone, group_roles
 from moorage.keystone.audit.snapshot import Snapshot
+from moorage.keystone.backend.settings.assignments import Assignment
+from moorage.keystone.backend.settings.reference import is_external
 from moorage.keystone.importing.host_files import DomainFile, HostFiles
 from moorage.keystone.importing.ldap import certificates_in
 from moorage.keystone.importing.result import Imported
-from moorage.runtime.manifests.files import text_of
+from moorage.keystone.types.project import KIND as PROJECT
+from moorage.runtime.manifests.files import Manifest, text_of
 from moorage.runtime.pruning import KEPT_NAMESPACE
 
 
@@ -29,8 +35,14 @@ class Manifests(NamedTuple):
 
 
 def build_manifests(
-    api: Api, snapshot: Snapshot, key: Key, current: Deployment, deployed_by: str | None = None
+    api: Api,
+    snapshot: Snapshot,
+    key: Key,
+    current: Deployment,
+    deployed_by: str | None = None,
+    existing: Sequence[Manifest] = (),
 ) -> Manifests:
+    """`existing` are the manifests that the new files will join."""
     notes: list[str] = []
     host = replace(_host_files(current, snapshot, notes), deployed_by=deployed_by, system_cas=_system_cas(current))
     found = backends.convert(snapshot, key, host)
@@ -38,7 +50,7 @@ def build_manifests(
     results = {label: result for label, result in found.converted.items() if label not in found.skipped}
 
     for result in results.values():
-        group_roles.declare(snapshot, result)
+        group_roles.declare(snapshot, result, _of_projects(result, existing))
     for label, why in _refusals(results).items():
         group_roles.leave_out(results[label], why)
 
@@ -62,6 +74,18 @@ def build_manifests(
     files[f"{key.name}.yaml"] = dump_all([namespace, keystone])
     documents = {url: document for result in results.values() for url, document in result.documents.items()}
     return Manifests(files | files_of(results), notes, documents)
+
+
+def _of_projects(result: Imported, existing: Sequence[Manifest]) -> Callable[[Assignment], bool]:
+    """Return a test of whether an existing KeystoneProject asks this backend for a role."""
+    projects = [
+        item
+        for item in existing
+        if item.kind == PROJECT.kind and is_external(item.object)
+        if text_at(item.object, "spec", "keystoneRef", "name") == result.keystone
+    ]
+    declared = {comparable(role.assignment) for role in declared_roles(projects) if role.backend == result.key}
+    return lambda assignment: comparable(assignment) in declared
 
 
 def _refusals(results: dict[str, Imported]) -> dict[str, str]:

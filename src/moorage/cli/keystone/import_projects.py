@@ -33,29 +33,43 @@ def command(
     Each file adopts one project as it is, with the roles of its groups, the quotas that differ from the defaults, and
     its private volume types. A group needs a backend in the manifests of -f, which default to those in --out.
 
+    Each role is declared once: its entry is deleted from the backend's file, and nothing else in that file changes.
+
     Skips the projects of administrators and services, and those that are already declared. Reports what a file cannot
-    declare. It changes nothing in the cloud, and overwrites no file. Exits with status 3 if a service cannot be read.
+    declare. It changes nothing in the cloud. Exits with status 3 if a service cannot be read.
 
     Example:  moorage keystone import-projects --os-cloud production -f cloud --out cloud/projects
     """
     with long_imports():
         import asyncio
 
+        from moorage.app.keystone.import_projects.backend_files import write_edit
         from moorage.app.keystone.import_projects.files import build_files
         from moorage.app.keystone.import_projects.folder import read_folder
+        from moorage.app.keystone.import_projects.moves import move_roles
         from moorage.app.keystone.import_projects.read import read_projects
         from moorage.app.offline.new_files import create_files
+        from moorage.core.yamlwrite import dump_all
         from moorage.openstack.clouds import open_cloud
         from moorage.runtime.manifests import files as manifest_files
 
     given = manifest_files.read(filenames)
-    folder = read_folder([*manifest_files.readable_in(out), *given], keystone, external, namespace)
+    paths = [out, *(Path(name) for name in filenames if name != "-")]
+    nearby = [item for path in paths for item in manifest_files.readable_in(path)]
+    folder = read_folder([*nearby, *given], keystone, external, namespace)
     with open_cloud(os_cloud) as region:
         found = asyncio.run(read_projects(region, folder, domains))
 
-    files, lines = build_files(found, folder, out)
-    for path in create_files(out, files):
+    manifests, lines = build_files(found, folder, out)
+    moves = move_roles(manifests, folder, found.operated, filenames, out, domains)
+
+    # The projects come first, so that an interruption leaves no role undeclared.
+    for path in create_files(out, {name: dump_all([manifest]) for name, manifest in manifests.items()}):
         click.echo(printable(f"wrote {path}"))
-    for line in lines:
+    for edit in moves.edits:
+        write_edit(edit)
+        click.echo(printable(f"edited {edit.file}: deleted the roles that projects' files declare ({edit.roles})"))
+
+    for line in (*lines, *moves.notes):
         print_stderr(line)
     raise click.exceptions.Exit(3 if found.unread else 0)

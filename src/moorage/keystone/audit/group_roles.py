@@ -1,9 +1,11 @@
 """Declare the existing roles of a domain's groups in its imported backend."""
 
 from collections import defaultdict
+from collections.abc import Callable
 
 from moorage.core.meta import JsonObject
 from moorage.core.yamlwrite import OneLine
+from moorage.keystone.backend.settings.assignments import Assignment, Project
 from moorage.keystone.importing.result import Imported
 from moorage.keystone.types.federation import MAX_ROLE_ASSIGNMENTS
 from moorage.openstack.identity.directory import may_hide_groups
@@ -11,10 +13,11 @@ from moorage.openstack.identity.directory import may_hide_groups
 from .snapshot import Snapshot
 
 
-def declare(snapshot: Snapshot, result: Imported) -> None:
+def declare(snapshot: Snapshot, result: Imported, of_projects: Callable[[Assignment], bool] = lambda _: False) -> None:
     """Add the role assignments of the domain's groups to an imported backend, and claim them if all were seen.
 
-    Groups that share a name get an entry each. Admission refuses that, while merging them could widen access.
+    Groups that share a name get an entry each. Admission refuses that, while merging them could widen access. The
+    roles `of_projects` are left to their KeystoneProjects.
     """
     if not snapshot.has_all_assignments:
         leave_out(result, "the audit did not see every role assignment with its names; see NOT SEEN")
@@ -26,8 +29,13 @@ def declare(snapshot: Snapshot, result: Imported) -> None:
         if group.get("domain", {}).get("name") == result.domain:
             by_group[group["name"], group["id"]].append(_entry(assignment))
 
+    groups = []
+    for name, id in sorted(by_group):
+        entries = [entry for entry in by_group[name, id] if not _is_left_to_project(name, entry, of_projects)]
+        if entries or result.spec["type"] != "LDAP":  # a federated backend creates its groups
+            groups.append(_group(name, entries, result.domain))
     if by_group:
-        result.spec["groups"] = [_group(name, by_group[name, id], result.domain) for name, id in sorted(by_group)]
+        result.spec["groups"] = groups
 
     has_unresolved_group = any(item.get("group", {}).get("name") == "" for item in snapshot.assignments)
     if has_unresolved_group and may_hide_groups(id for _, id in by_group):
@@ -41,6 +49,14 @@ def leave_out(result: Imported, why: str) -> None:
     result.spec.pop("roleOwnership", None)
     result.spec.pop("groups", None)
     result.left_out.append(f"the groups' roles and roleOwnership, so Moorage will not revoke existing roles: {why}")
+
+
+def _is_left_to_project(group: str, entry: JsonObject, of_projects: Callable[[Assignment], bool]) -> bool:
+    if entry.keys() != {"role", "project"}:
+        return False
+
+    project = Project(entry["project"]["domainName"], entry["project"]["name"])
+    return of_projects(Assignment(group, entry["role"], project))
 
 
 def _entry(assignment: JsonObject) -> JsonObject:

@@ -8,7 +8,6 @@ from typing import Final, NamedTuple
 from moorage.core.meta import JsonObject
 from moorage.core.yamlwrite import OneLine
 from moorage.keystone.backend.reconcile.roles.project_entries import group_check
-from moorage.keystone.backend.settings.assignments import assignments_of
 from moorage.keystone.project import markers
 from moorage.keystone.project.cloud import SHARED_FOR, Cloud
 from moorage.keystone.project.lookup import why_protected
@@ -110,11 +109,6 @@ def _add_group(draft: Draft, name: str, roles: list[str], backends: Sequence[Key
 
     entry = OneLine(backendRef={"name": backend.metadata.name}, name=name, roles=roles)
     draft.parts.append(Part(label, ("groups",), [entry]))
-
-    targets = {item.project for item in assignments_of(backend.spec) if item.group == name and item.role in roles}
-    if any(item and (item.domain, item.name) == (draft.domain, draft.project.name) for item in targets):
-        fix = "Remove them there once this file is applied, or they will outlast it"
-        draft.notes.append(f"note: backend {backend.metadata.name} also declares {label}. {fix}")
 
 
 async def add_quotas(cloud: Cloud, draft: Draft, service: Service, endpoints: Sequence[Endpoint]) -> None:

@@ -12,7 +12,7 @@ from moorage.core.yamltext import Unreadable, decode, false_space, load_all
 from moorage.files import LARGE_FILE, read_limited
 
 NO_RESOURCE: Final = "not a Kubernetes resource"
-_KUSTOMIZATIONS: Final = ("kustomization.yaml", "kustomization.yml", "Kustomization")
+KUSTOMIZATIONS: Final = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 _FLUX_GROUP: Final = "kustomize.toolkit.fluxcd.io"
 _PLACEHOLDER: Final = re.compile(r"(?<!\$)\$\{[A-Za-z_]\w*(?:[:=#%/^,-][^{}]{0,200})?\}")
 _PROSE: Final = ("description", "spec.name", "displayName", "friendlyName", "firstName", "lastName", ".value")
@@ -21,7 +21,7 @@ _MAPS: Final = ("data", "stringData", "binaryData", "labels", "annotations")
 
 def tool_file(file: Path, text: str, fragments: Collection[Path]) -> str:
     """Say why a file is input for Kustomize or Helm rather than a resource, or return ""."""
-    if file.name in _KUSTOMIZATIONS and _FLUX_GROUP not in text:
+    if file.name in KUSTOMIZATIONS and _FLUX_GROUP not in text:
         return (
             f"Kustomize settings are not applied; to use them, pipe in the output of `kubectl kustomize {file.parent}`"
         )
@@ -58,7 +58,7 @@ def may_declare_resources(file: Path, text: str, folder: Path | None) -> bool:
     except Unreadable:
         return True
 
-    if file.name in _KUSTOMIZATIONS:
+    if file.name in KUSTOMIZATIONS:
         return not all(_includes_only_from(folder, file, settings) for settings in documents)
     return any(_may_be_resource(document, file) for document in documents)
 
@@ -97,7 +97,7 @@ def kustomize_fragments(files: Iterable[Path]) -> set[Path]:
     """The files that these kustomizations use as patches or as data. They are not complete resources."""
     found: set[Path] = set()
     for file in files:
-        if file.name in _KUSTOMIZATIONS:
+        if file.name in KUSTOMIZATIONS:
             with suppress(OSError, UnicodeDecodeError, Unreadable, AttributeError, TypeError):  # kustomize reports it
                 for settings in load_all(decode(read_limited(file, LARGE_FILE))):
                     found.update((file.parent / name).resolve() for name in _fragment_names(settings))

@@ -20,13 +20,22 @@ def line_of(file: str, document: int, path: str) -> int | None:
     if not 1 <= document <= len(documents):
         return None
 
-    node = documents[document - 1]
+    start, _ = node_at(documents[document - 1], path)
+    return int(start.start_mark.line) + 1
+
+
+def steps_of(path: str) -> list[str]:
+    return [index or name for index, name in _STEP.findall(path)]
+
+
+def node_at(node: yaml.Node, path: str) -> tuple[yaml.Node, yaml.Node]:
+    """Return the node where a field starts, and its value. A missing field gives those of its nearest parent."""
     start = node
-    for index, name in _STEP.findall(path):
-        if not (child := _children(node).get(index or name)):
+    for step in steps_of(path):
+        if not (child := _children(node).get(step)):
             break
         start, node = child
-    return int(start.start_mark.line) + 1
+    return start, node
 
 
 def _children(node: yaml.Node) -> dict[str, tuple[yaml.Node, yaml.Node]]:

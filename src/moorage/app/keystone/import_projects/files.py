@@ -7,7 +7,6 @@ from pathlib import Path
 
 from moorage.app.offline.lint import lint_manifests
 from moorage.core.meta import JsonObject
-from moorage.core.yamlwrite import dump_all
 from moorage.keystone.backend.settings.reference import KEYSTONES
 from moorage.keystone.importing.projects import Draft, Part
 from moorage.keystone.importing.result import ascii_name, resource_name
@@ -18,8 +17,8 @@ from .folder import Folder
 from .read import Found
 
 
-def build_files(found: Found, folder: Folder, out: Path) -> tuple[dict[str, str], list[str]]:
-    """Return the text of each file by its name, and the lines to report."""
+def build_files(found: Found, folder: Folder, out: Path) -> tuple[dict[str, JsonObject], list[str]]:
+    """Return the manifest of each file by its name, and the lines to report."""
     files = {}
     lines = [*found.skipped]
     taken = set(folder.taken)
@@ -38,7 +37,7 @@ def build_files(found: Found, folder: Folder, out: Path) -> tuple[dict[str, str]
 
         taken.add(name)
         places.add(place)
-        files[_file_name(name)] = dump_all([_with_accepted_parts(manifest, draft)])
+        files[_file_name(name)] = _with_accepted_parts(manifest, draft)
         lines += [f"{_file_name(name)}: {note}" for note in draft.notes]
 
     return files, [*lines, *found.unread]

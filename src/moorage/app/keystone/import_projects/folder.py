@@ -16,7 +16,13 @@ from moorage.runtime.manifests.definitions import Manifest, keep_last
 
 @dataclass(frozen=True)
 class Folder:
-    """One Keystone's resources. `taken` has the names of all KeystoneProjects in its namespace."""
+    """One Keystone's resources.
+
+    Args:
+        taken: the names of all KeystoneProjects in its namespace.
+        attached: the manifests of its backends and projects.
+        definitions: every manifest that was read, including repeated ones.
+    """
 
     kind: str
     keystone: Key
@@ -24,11 +30,13 @@ class Folder:
     projects: list[KeystoneProject]
     taken: set[str]
     allows_cleartext: bool
+    attached: list[Manifest]
+    definitions: Sequence[Manifest]
 
 
-def read_folder(manifests: Sequence[Manifest], name: str | None, is_external: bool, namespace: str | None) -> Folder:
+def read_folder(definitions: Sequence[Manifest], name: str | None, is_external: bool, namespace: str | None) -> Folder:
     """Select the one Keystone that matches the options. Without a match, the options describe it."""
-    manifests = keep_last(manifests).manifests
+    manifests = keep_last(definitions).manifests
     parents = {(item.kind, item.key): item.object for item in manifests if item.kind.endswith(KEYSTONES.kind)}
     objects = admit([item for item in manifests if item.kind in (BACKEND.kind, PROJECT.kind)], []).values()
 
@@ -48,6 +56,7 @@ def read_folder(manifests: Sequence[Manifest], name: str | None, is_external: bo
     kind, key = matches.pop() if matches else (default_kind, Key(namespace or "openstack", name or "keystone"))
 
     own = [obj for obj in objects if _parent(obj) == (kind, key)]
+    names = {(obj["kind"], key_of(obj)) for obj in own}
     neighbors = [key_of(obj) for obj in objects if obj["kind"] == PROJECT.kind]
     return Folder(
         kind,
@@ -56,6 +65,8 @@ def read_folder(manifests: Sequence[Manifest], name: str | None, is_external: bo
         projects=[PROJECT.parse(obj) for obj in own if obj["kind"] == PROJECT.kind],
         taken={item.name for item in neighbors if item.namespace == key.namespace},
         allows_cleartext=value_at(parents.get((kind, key)), "spec", "allowCleartext") is True,
+        attached=[item for item in manifests if (item.kind, item.key) in names],
+        definitions=definitions,
     )
 
 

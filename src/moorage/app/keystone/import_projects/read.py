@@ -10,15 +10,19 @@ from openstack.config.cloud_region import CloudRegion
 from moorage.app.plan.overlay import Overlay
 from moorage.app.plan.store import Store
 from moorage.app.state.cloud import Cloud as Reader
+from moorage.app.state.record import read_records
 from moorage.core.errors import InputError
 from moorage.core.secret import SecretText
 from moorage.http.sessions import Sessions
+from moorage.keystone.backend.settings.federation.sidecar import provider_name
+from moorage.keystone.backend.settings.markers import owner_of
 from moorage.keystone.importing.projects import Draft, add_quotas, add_roles, add_volume_types, why_not_ordinary
 from moorage.keystone.project.cloud import SHARED_FOR, Cloud, Reads
 from moorage.keystone.project.lookup import protected_projects
 from moorage.keystone.project.services.quotas import APIS
+from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.external import KIND as EXTERNAL
-from moorage.openstack.identity.client import Identity, IdentityError, Login, Tokens
+from moorage.openstack.identity.client import Domain, Identity, IdentityError, Login, Tokens
 from moorage.runtime.context import ReconcileContext
 
 from .folder import Folder
@@ -26,11 +30,15 @@ from .folder import Folder
 
 @dataclass
 class Found:
-    """`skipped` has a line for each project that gets no file, and `unread` has one for each service that failed."""
+    """`skipped` has a line for each project that gets no file, and `unread` has one for each service that failed.
+
+    `operated` names the backends that an operator has applied.
+    """
 
     drafts: list[Draft] = field(default_factory=list)
     skipped: list[str] = field(default_factory=list)
     unread: list[str] = field(default_factory=list)
+    operated: set[str] = field(default_factory=set)
 
 
 async def read_projects(region: CloudRegion, folder: Folder, domain_names: Sequence[str]) -> Found:
@@ -53,6 +61,8 @@ async def read_projects(region: CloudRegion, folder: Folder, domain_names: Seque
     for backend in folder.backends:
         if domain := await identity.domain_named(backend.spec.domain.name):
             backends[domain.id].append(backend)
+            if await _is_operated(backend, domain, identity, reader):
+                found.operated.add(backend.metadata.name)
     await add_roles(identity, found.drafts, backends)
 
     allows_cleartext = folder.allows_cleartext or reader.url.startswith("http://")
@@ -65,6 +75,17 @@ async def read_projects(region: CloudRegion, folder: Folder, domain_names: Seque
         ctx = ReconcileContext(store.client, store.cache, http, clock=lambda: now, is_command=True)
         await _add_services(Cloud(ctx, identity, Reads(), folder.keystone.namespace, keystone), region, found)
     return found
+
+
+async def _is_operated(backend: KeystoneIdentityBackend, domain: Domain, identity: Identity, reader: Reader) -> bool:
+    """Whether the backend's Keystone is an operator's, or its objects have an owner that no state file knows."""
+    if not backend.spec.keystone_ref.is_external:
+        return True
+
+    owner = owner_of(domain)
+    if owner is None and backend.spec.ldap is None:
+        owner = owner_of(await identity.federation.provider(provider_name(backend)))
+    return owner is not None and all(domain.name.lower() not in item.domains for item in read_records(reader.api))
 
 
 async def _select(identity: Identity, folder: Folder, drafts: list[Draft]) -> Found:
