@@ -148,6 +148,16 @@ async def test_plan_has_the_requests_of_the_real_deletion(commit):
     assert sorted(change.request for change in plan.changes) == sorted(sent)
 
 
+async def test_rename_affects_unknown_users_and_a_lost_list_is_named(commit):
+    commit.new["optics"]["spec"]["name"] = "lasers"
+    del commit.new["optics"]["spec"]["groups"]
+
+    plan = await commit.plan_with_command()
+
+    assert [warning.split(": ")[1] for warning in plan["warnings"]] == ["spec.groups"]
+    assert ["clouds.yaml" in users for users in plan["affectedUsers"]["uncounted"]] == [True]
+
+
 async def test_quotas_are_read_at_the_public_address(commit):
     internal = {"identity": internal_endpoint("keystone", NAMESPACE), "block-storage": "http://127.0.0.1:1/v3"}
     for service, url in internal.items():

@@ -86,6 +86,19 @@ async def test_role_that_moved_to_a_project_is_not_reported_as_lost(site):
     assert len((await plan(site, project(groups=[]), directory()))["warnings"]) == 1
 
 
+async def test_emptied_file_is_named_when_a_project_is_pruned(site):
+    await site.apply(project(), directory())
+    (site.folder / "teams").mkdir()
+    (site.folder / "teams/optics.yaml").write_text("# kind: KeystoneProject\n")
+    (site.folder / "teams/values.yaml").write_text("replicas: 2\n")
+    assert "WARNINGS" not in await site.change("plan", "--prune", "-f", site.folder / "teams")
+
+    site.declare(directory())
+    output = await site.change("plan", "--prune", "-f", site.folder / "teams", status=4)
+
+    assert output.count("is empty") == output.count("optics.yaml: is empty") == 1
+
+
 async def test_project_of_another_keystone_is_blocked(site):
     report = await plan(site, project(keystoneRef={"name": "keystone"}), directory(), status=1)
 

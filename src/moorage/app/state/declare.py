@@ -2,7 +2,8 @@
 
 import hashlib
 import json
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from moorage.apiserver.patch import merge_patch
@@ -22,13 +23,15 @@ from moorage.app.plan.resources import (
 )
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.errors import InputError
+from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject, Key, annotations_of, is_terminating, key_of
+from moorage.core.yamltext import Unreadable, load_all
 from moorage.keystone.backend.render import secret_names
 from moorage.keystone.backend.settings.project_roles import backends_of
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.keystone.types.project import KIND as PROJECT
-from moorage.runtime.manifests.files import Manifest, Note
+from moorage.runtime.manifests.files import Manifest, Note, text_of
 
 from .file import State
 from .pruning import check_prunable
@@ -110,12 +113,26 @@ def declare(request: Request, state: State, url: str, digest_key: str) -> Declar
         resources,
         keystone=_with_identity(resources.keystone, state),
         secrets=_with_versions(resources, digest_key),
-        warnings=[*ignored, *project_edit_warnings(stored, resources)],
+        warnings=[
+            *ignored,
+            *project_edit_warnings(stored, resources),
+            *_empty_files(request.skipped, others & deleted),
+        ],
     )
 
     if request.delete:
         return Declaration(resources, requests, (), ())
     return Declaration(resources, requests, named, sorted(others - deleted))
+
+
+def _empty_files(skipped: Sequence[Note], pruned: Collection[Name]) -> Iterator[str]:
+    """Warn if a project may be deleted only because its file lost its content."""
+    projects = sorted(key for kind, key in pruned if kind == PROJECT.kind)
+    for note in skipped if projects else ():
+        with suppress(InputError, Unreadable):
+            if all(document is None for document in load_all(text_of(note.file))):
+                fix = "If it was the file of such a project, restore its resource or delete the file"
+                yield f"{note.file}: is empty, and --prune deletes {PROJECT.kind} {join_limited(projects, 5)}. {fix}"
 
 
 def _refuse_remaining_backends(projects: Sequence[JsonObject], remaining: Collection[Name]) -> None:
