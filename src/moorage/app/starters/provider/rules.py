@@ -15,7 +15,8 @@ def rules(
 
     Args:
         keys: the names under which the claims reach Keystone.
-        browser_key: a claim that only browser logins have, if the backend also accepts bearer tokens.
+        browser_key: a claim that only browser logins have, if the protocol has bearer tokens. The rules allow those
+            even if the backend does not accept them yet, so that turning them on takes one line.
     """
     yield "mappings:"
     yield "  # Everyone gets an account without roles, so that Keystone notices at a login that they have left a group."
