@@ -69,6 +69,21 @@ def test_declared_volume_types_become_commands(tmp_path, layout):
     assert "__DEFAULT__" in steps
 
 
+@pytest.mark.parametrize(
+    ("types", "public"),
+    [
+        ([], None),
+        ([{"name": "nvme", "private": True}], False),
+        ([{"name": "nvme", "private": True}, {"name": "all"}], None),
+        ([{"name": "Fast", "private": True}, {"name": "all"}], False),
+    ],
+)
+def test_ansible_role_creates_no_public_type_for_a_private_backend(tmp_path, types, public):
+    result = export(tmp_path, rbd(spec={"volumeTypes": types}), "openstack-ansible")
+
+    assert result.yaml("add-to-storage-hosts.yml")["cinder_backends"]["fast"].get("public") is public
+
+
 def test_given_passphrase_is_used(tmp_path):
     given = secret("cloud-oidc-crypto-passphrase", passphrase="the-given-passphrase")
     files = export(tmp_path, [cloud(), *oidc(), given]).files

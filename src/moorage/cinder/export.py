@@ -48,6 +48,11 @@ class VolumeBackend:
     def name(self) -> str:
         return self.key.name
 
+    @property
+    def is_private(self) -> bool:
+        """Whether the backend declares only private types."""
+        return bool(self.types) and all(item.private for item in self.types)
+
     def refusal(self, why: str) -> Skipped:
         return Skipped(KIND.kind, self.key, why)
 

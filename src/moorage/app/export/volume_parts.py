@@ -137,7 +137,7 @@ def declared_type_steps(backend: VolumeBackend) -> Iterator[Step]:
         default = f" Then set [DEFAULT] default_volume_type = {item.name} for cinder-api." if item.default else ""
         yield Step(f"Volume types are not exported. Unless it exists, run `{command}`.{default}", after_deployment=True)
 
-    if backend.types and all(item.private for item in backend.types):
+    if backend.is_private:
         yield Step(
             f"Before you deploy {backend.name}, give __DEFAULT__ and every other public type a volume_backend_name."
             " Otherwise their volumes can land on this backend, although its types are private. Afterwards, check"
