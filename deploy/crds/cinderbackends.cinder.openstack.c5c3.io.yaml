@@ -200,9 +200,10 @@ spec:
                   properties:
                     name:
                       type: string
-                      description: Name of the type, unique among the Cinder's backends.
+                      description: Name of the type, unique among the Cinder's backends. It starts with a letter or digit,
+                        and may also have dots, underscores, hyphens and inner spaces.
+                      minLength: 1
                       maxLength: 100
-                      pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
                       example: standard
                     private:
                       type: boolean

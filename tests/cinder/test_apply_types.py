@@ -20,9 +20,9 @@ def database():
     cursor.connection.close()
 
 
-def apply(database, *declared, host=HOST):
+def apply(database, *declared, host=HOST, configured=""):
     """Return the paths of the conflicts."""
-    return [text.partition(":")[0] for text in apply_types.apply(database, host, "r1", declared)]
+    return [text.partition(":")[0] for text in apply_types.apply(database, host, "r1", declared, configured)]
 
 
 def is_reserved(database):
@@ -101,6 +101,25 @@ def test_removed_type_is_closed_and_deleted_once_unused(database):
 
     apply(database)
     assert type_by_name(database, "standard") is None
+
+
+def test_type_stays_while_cinder_conf_names_it(database):
+    apply(database, {"name": "Fast SSD"}, NVME)
+    before = type_by_name(database, "Fast SSD")
+
+    assert apply(database, configured="fast ssd") == ["spec.volumeTypes"]
+    apply_types.detach(database, HOST, "fast ssd")
+    assert [type_by_name(database, name) for name in ("Fast SSD", "nvme")] == [before, None]
+
+    assert apply(database) == []
+    assert type_by_name(database, "Fast SSD") is None
+
+
+def test_foreign_type_in_cinder_conf_is_no_conflict(database):
+    add_foreign(database, "standard", is_public=True, **SELECTS)
+    apply(database, STANDARD)
+
+    assert apply(database, configured="standard") == []
 
 
 def test_restored_type_has_its_id_and_is_public_again(database):

@@ -1,9 +1,12 @@
-"""Edits that bypassed admission."""
+"""Edits that bypassed admission, or lost a line."""
 
 import pytest
-from tests.cinder.harness import BACKEND, CINDER, cephx_key, deployed
+from tests.cinder.harness import BACKEND, CINDER, cephx_key, deployed, example
 
 from moorage.cinder import catalog
+from moorage.cinder.backend.edits import lost_limits
+from moorage.cinder.types.backend import KIND
+from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.secret_data import secret_data
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, SECRET
 from moorage.openstack.option_types import OptionTypes
@@ -39,6 +42,46 @@ async def test_an_unreadable_backend_option_keeps_the_pod_but_not_an_old_key(har
     await harness.drive()
     after = await mounted(harness, "one")
     assert [name for name in after if after[name] != before[name]] == ["keyring"]
+
+
+@pytest.mark.slow
+async def test_lost_limit_stays_until_it_is_forced(harness):
+    await harness.attach("one", "rbd", extraOptions={"reserved_percentage": "20"})
+    await harness.drive()
+    before = await mounted(harness, "one")
+
+    await harness.edit(BACKEND, "one", extraOptions=None)
+    await harness.drive()
+    held = held_change_of(await harness.get(BACKEND, "one"))
+    assert held.fields == ("spec.extraOptions[reserved_percentage]",)
+    assert await mounted(harness, "one") == before
+
+    force = {"metadata": {"annotations": {FORCE_ROLLOUT: held.revision}}}
+    await harness.client.patch(BACKEND, harness.key("one"), force)
+    await harness.drive()
+    assert b"reserved_percentage" not in (await mounted(harness, "one"))["backend.conf"]
+    assert held_change_of(await harness.get(BACKEND, "one")) is None
+
+
+@pytest.mark.parametrize(
+    ("option", "before", "after", "is_kept"),
+    [
+        ("reserved_percentage", "1", None, True),
+        ("reserved_percentage", "0", None, False),
+        ("reserved_percentage", "20", "0", False),
+        ("max_over_subscription_ratio", "1.5", None, True),
+        ("max_over_subscription_ratio", "auto", None, True),
+        ("max_over_subscription_ratio", "20", None, False),
+        ("filter_function", "volume.size < 10", None, True),
+        ("filter_function", "volume.size < 10", "", False),
+        ("goodness_function", "50", None, False),
+    ],
+)
+def test_option_is_kept_only_if_its_loss_lifts_a_limit(option, before, after, is_kept):
+    spec = KIND.parse(*example("cinder-backends/nfs.yaml")).spec
+    edited = spec.model_copy(update={"extra_options": None if after is None else {option: after}})
+
+    assert bool(lost_limits({option: before}, edited).edits) is is_kept
 
 
 async def test_a_new_backend_with_an_unreadable_option_is_skipped(harness):

@@ -4,7 +4,7 @@ import pytest
 from tests.cinder.harness import example
 
 from moorage.cinder import SYSTEM
-from moorage.runtime.manifests.offline import lint
+from moorage.runtime.manifests.offline import REMARK, lint
 
 NVME = {"name": "nvme", "private": True}
 STANDARD = {"name": "standard", "default": True}
@@ -18,8 +18,8 @@ def backend(name, *types, cinder="cinder"):
     return obj
 
 
-def paths(severity, *objects, stored=()):
-    findings = lint([("", 1, obj) for obj in objects], list(stored), SYSTEM.admissions).findings
+def paths(severity, *objects):
+    findings = lint([("", 1, obj) for obj in objects], [], SYSTEM.admissions).findings
     found = {item.message.partition(": ")[0] for item in findings if item.severity == severity}
     return {path.removeprefix("spec.volumeTypes") for path in found if path.startswith("spec.volumeTypes")}
 
@@ -29,7 +29,8 @@ def paths(severity, *objects, stored=()):
     [
         ([NVME, STANDARD | {"extraSpecs": {"RESKEY:availability_zones": "a"}}], set()),
         ([NVME, {"name": "NVMe"}], {"[1].name"}),
-        ([{"name": "__DEFAULT__"}], {"[0].name"}),
+        ([{"name": "Fast SSD"}], set()),
+        *(([{"name": name}], {"[0].name"}) for name in ("__DEFAULT__", "fast ", " fast", "fast\n", "f\u00e4st", "")),
         ([NVME | {"default": True}], {"[0].default"}),
         ([STANDARD, {"name": "other", "default": True}], {"[1].default"}),
         ([NVME | {"extraSpecs": {"volume_backend_name": "b"}}], {"[0].extraSpecs[volume_backend_name]"}),
@@ -54,7 +55,21 @@ def test_two_backends(other, expected):
 
 
 @pytest.mark.parametrize(
-    ("types", "expected"), [([{"name": "nvme"}], {"[0].private"}), ([], {""}), ([NVME | {"private": False}], set())]
+    ("after", "rules"), [({"name": "nvme"}, ["Warning"]), (NVME | {"private": False}, [REMARK]), (NVME, [])]
 )
-def test_omission_draws_a_warning(types, expected):
-    assert paths("warning", backend("a", *types), stored=[backend("a", NVME)]) == expected
+def test_omitted_privacy_draws_a_warning(after, rules):
+    result = lint([("", 1, backend("a", after))], [backend("a", NVME)], SYSTEM.admissions)
+
+    assert [(item.path, item.rule) for item in result.findings] == [
+        ("spec.volumeTypes[0].private", rule) for rule in rules
+    ]
+
+
+def test_removing_the_configured_default_says_that_it_stays():
+    *_, cinder = example("cinder/40-cinder.yaml")
+    cinder["spec"]["extraConfig"] = {"DEFAULT": {"default_volume_type": "NVMe"}}
+
+    result = lint([("", 1, backend("a"))], [cinder, backend("a", NVME)], SYSTEM.admissions)
+
+    [finding] = result.findings
+    assert (finding.rule, "default_volume_type" in finding.message) == ("Warning", True)

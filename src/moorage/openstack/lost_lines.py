@@ -89,7 +89,7 @@ class Kept:
 
 def lost_lines(kind: str, running: Lines, declared: Lines) -> Kept:
     """Find the lines that `declared` omits. A value that it states is never lost, even if it admits more."""
-    return sum((*_lost_options(running.options, declared.options), *_lost_rules(kind, running, declared)), Kept())
+    return sum((*lost_options(running.options, declared.options), *_lost_rules(kind, running, declared)), Kept())
 
 
 def lost_network_policy(
@@ -107,7 +107,10 @@ def lost_network_policy(
     return HeldChange("UnsafeEdit", revision, message, ("spec.networkPolicy",))
 
 
-def _lost_options(running: Sections, declared: Sections) -> Iterator[Kept]:
+def lost_options(
+    running: Sections, declared: Sections, path: str = "spec.extraConfig[{section}][{key}]"
+) -> Iterator[Kept]:
+    """Yield each omitted option that restricts something. `path` is the template of its field's path."""
     stated = normalized(declared)
 
     for section, options in normalized(running).items():
@@ -119,7 +122,7 @@ def _lost_options(running: Sections, declared: Sections) -> Iterator[Kept]:
             effect = "the default may lift a restriction or hide data. Restore the line"
             if restriction.default is not None:
                 effect += f', or write {key}: "{restriction.default}"'
-            yield Kept({section: {key: value}}, edits=(Edit(f"spec.extraConfig[{section}][{key}]", value, "", effect),))
+            yield Kept({section: {key: value}}, edits=(Edit(path.format(section=section, key=key), value, "", effect),))
 
 
 def _lost_rules(kind: str, running: Lines, declared: Lines) -> Iterator[Kept]:

@@ -43,6 +43,14 @@ def _is_higher(value: str, default: str) -> bool:
     return value.isdecimal() and int(value) > int(default)
 
 
+def _may_be_lower(value: str, default: str) -> bool:
+    """Whether a ratio is below its default, or is left to Cinder with `auto`."""
+    try:
+        return float(value) < float(default)
+    except ValueError:
+        return True
+
+
 def _lacks_an_entry(value: str, default: str) -> bool:
     return not set(default.split(",")) <= {entry.strip() for entry in value.split(",")}
 
@@ -96,6 +104,10 @@ _RESTRICTIONS: Final = (
     Restriction("DEFAULT", "per_volume_size_limit", "-1", _is_lower),
     Restriction("DEFAULT", "image_conversion_disable", "false", _differs),
     Restriction("DEFAULT", "vmdk_allowed_types", "streamOptimized,monolithicSparse", _lacks_an_entry),
+    # The capacity of Cinder's backends
+    Restriction("backend_defaults", "reserved_percentage", "0", _is_higher),
+    Restriction("backend_defaults", "max_over_subscription_ratio", "20.0", _may_be_lower),
+    Restriction("backend_defaults", "filter_function", "", _differs),
     # Cinder's keys
     Restriction("key_manager|keymgr", "backend", "barbican", _differs),
 )

@@ -254,6 +254,31 @@ async def test_volume_types_are_repaired_and_closed_and_foreign_ones_are_kept(ap
 
 
 @pytest.mark.acceptance
+async def test_type_stays_while_it_is_the_configured_default(api):
+    async def configure(name):
+        settings = {"extraConfig": {"DEFAULT": {"default_volume_type": name}}}
+        await api.client.patch(CINDER, api.key("cinder"), {"spec": settings})
+        await api.until(CINDER, "cinder", holds("Ready"), limit=300)
+
+    await api.attach("filer", "nfs", nfs("a"), volumeTypes=[{"name": "Fast SSD"}])
+    await api.until(BACKEND, "filer", holds("Ready"), limit=120)
+    await configure("Fast SSD")
+    await api.up("filer")
+    team = await Team.create(api, "mechanics")
+
+    await api.client.patch(BACKEND, api.key("filer"), {"spec": {"volumeTypes": []}})
+    await api.until(BACKEND, "filer", lambda obj: "default_volume_type" in condition(obj, "VolumeTypesReady")[2], 90)
+    volume = await team.new_volume()
+    assert (volume["status"], volume["volume_type"]) == ("available", "Fast SSD")
+
+    await team.delete(volume)
+    await configure(None)
+    await api.until(BACKEND, "filer", holds("Ready"), limit=180)
+    assert await (await Team.create(api, "statics")).type_named("Fast SSD") is None
+    await api.detach("filer")
+
+
+@pytest.mark.acceptance
 async def test_audit_finds_an_open_private_backend_and_the_data_of_a_deleted_project(deployment, api):
     team = await Team.create(api, "departed")
     await api.attach("by-hand", "rbd", deployment.pool("backups", "backup"))

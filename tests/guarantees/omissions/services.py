@@ -456,7 +456,7 @@ UNJUDGED = {
         "only a hypervisor reads it": "rbd.secretUUID",
         "without it, a volume gets `__DEFAULT__`, which every project may use too": "volumeTypes.default",
         "the cache has only copies of images": under("imageVolumeCache", "enabled maxSizeGB maxCount"),
-        "the options that place data are refused there, and none admits users": "extraOptions",
+        "none admits users, and tests/cinder/test_harmful_edits.py covers the limits of capacity": "extraOptions",
     },
     "CinderBackupBackend": {
         "one machine mounts no export itself": "nfs.mountOptions",

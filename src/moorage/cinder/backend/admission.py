@@ -1,7 +1,6 @@
 """Default and validate a CinderBackend, without connecting to its storage."""
 
 from collections.abc import Iterator
-from contextlib import suppress
 from functools import partial
 from typing import Final
 
@@ -10,6 +9,7 @@ from pydantic import ValidationError
 from moorage.cinder import catalog
 from moorage.cinder.types.backend import KIND, CinderBackend, CinderBackendSpec
 from moorage.cinder.validation import check_options, check_storage, cinder_of
+from moorage.core.edits import held_warnings
 from moorage.core.meta import JsonObject, value_at
 from moorage.openstack.options import check_option, is_stored
 from moorage.runtime.validation import with_defaults
@@ -18,7 +18,7 @@ from moorage.schema.review import Admission, Finding, Review, Verdict, to_verdic
 from moorage.schema.structural import blocks_rules
 
 from . import options, overlaps
-from .edits import spec_edits, warnings_for
+from .edits import lost_limits, spec_edits, warnings_for
 from .type_rules import check_types
 
 MAX_NAME: Final = 35
@@ -41,8 +41,8 @@ def _findings(backend: CinderBackend, review: Review) -> Iterator[Finding]:
         yield from _check_name(backend.metadata.name, spec.cinder_ref.name)
     yield from check_storage(spec.type, spec.nfs, spec.rbd)
     yield from _check_extra_options(spec, review.old)
-    yield from check_types(spec.volume_types or (), review)
-    yield from _edit_warnings(spec, review.old)
+    yield from check_types(spec.volume_types, review)
+    yield from _edit_warnings(backend, review.old)
     yield from _cache_warnings(spec, review.parent)
     yield from _check_libvirt_secret(review)
     yield from overlaps.warnings(review.object, review.siblings, review.parent)
@@ -76,10 +76,16 @@ def _check_libvirt_secret(review: Review) -> Iterator[Finding]:
     yield f"{path}: {clash}" if is_stored_already or review.parent is None else forbidden(path, clash)
 
 
-def _edit_warnings(spec: CinderBackendSpec, old: JsonObject | None) -> Iterator[str]:
-    if old is not None:
-        with suppress(ValidationError):  # this update repairs an unparseable stored object
-            yield from warnings_for(spec_edits(KIND.parse({**old, "status": None}).spec, spec), old)
+def _edit_warnings(backend: CinderBackend, old: JsonObject | None) -> Iterator[str]:
+    if old is None:
+        return
+    try:
+        stored = KIND.parse({**old, "status": None}).spec
+    except ValidationError:
+        return  # this update repairs an unparseable stored object
+
+    yield from warnings_for(spec_edits(stored, backend.spec), old)
+    yield from held_warnings(lost_limits(stored.extra_options or {}, backend.spec).edits, backend.metadata.annotations)
 
 
 def _check_extra_options(spec: CinderBackendSpec, old: JsonObject | None) -> Iterator[Finding]:

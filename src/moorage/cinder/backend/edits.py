@@ -1,13 +1,16 @@
-"""Find the edits that point a backend at other storage. Its volumes do not move with it."""
+"""Find the edits that lift a backend's limits, or point it at other storage. Its volumes do not move with it."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
 from moorage.cinder.types.backend import CinderBackendSpec
 from moorage.cinder.types.ceph import CephPool
 from moorage.core.edits import Edit
 from moorage.core.meta import JsonObject, value_at
+from moorage.openstack.lost_lines import Kept, lost_options
 
+BACKEND_SECTION: Final = "backend_defaults"
+"""The section of cinder.conf that takes the same options as a backend's own."""
 _ZONE: Final = "backend_availability_zone"
 _HELD: Final = "existing {0} do not move, so the change is held back while there are any, unless it is a revert"
 _IN_OLD_POOL: Final = (
@@ -25,6 +28,14 @@ def spec_edits(old: CinderBackendSpec, new: CinderBackendSpec) -> Iterator[Edit]
     if before != after:
         effect = "existing volumes stay in the previous zone, where no backend may be left to clone them"
         yield Edit(f"spec.extraOptions[{_ZONE}]", before, after, effect)
+
+
+def lost_limits(running: Mapping[str, str], spec: CinderBackendSpec) -> Kept:
+    """Find the running options that limit the backend's use, and that the spec omits."""
+    declared = spec.extra_options or {}
+    return sum(
+        lost_options({BACKEND_SECTION: running}, {BACKEND_SECTION: declared}, "spec.extraOptions[{key}]"), Kept()
+    )
 
 
 def warnings_for(edits: Iterable[Edit], stored: JsonObject) -> Iterator[str]:

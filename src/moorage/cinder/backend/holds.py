@@ -13,7 +13,7 @@ from moorage.render.ini import read_ini
 from moorage.runtime.children import Remove
 
 from .manifests import labels
-from .render import describe_faults
+from .render import describe_faults, kept_limits
 from .state import BackendState
 
 WAITING_FOR_MOVES = "WaitingForMoves"
@@ -64,6 +64,11 @@ def option_hold(state: BackendState) -> Hold | None:
 
     message = f"the service keeps the previous value of {describe_faults(state.option_faults)}"
     return Hold(CHANGE_HELD_BACK, message, change=HeldChange("ConfigError", "", message, tuple(state.option_faults)))
+
+
+def limit_hold(state: BackendState) -> Hold | None:
+    held = kept_limits(state.backend, state.mounted_files or {}).held("The volume service")
+    return Hold(CHANGE_HELD_BACK, held.message, change=held) if held else None
 
 
 def edit_lacks_key(state: BackendState) -> bool:

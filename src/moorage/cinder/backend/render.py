@@ -11,10 +11,12 @@ from moorage.cinder.validation import OPTION_NAME
 from moorage.cinder.workload import names
 from moorage.cinder.workload.exports import MOUNT_BASE
 from moorage.core.secret import SecretText
+from moorage.openstack.lost_lines import Kept
 from moorage.openstack.options import allowed, unreadable
 from moorage.render.bundle import Bundle
 from moorage.render.ini import UnsafeValue, encode, read_ini, render_ini
 
+from .edits import BACKEND_SECTION, lost_limits
 from .options import denial
 
 BACKEND_DIR: Final = "/etc/cinder/backends.conf.d"
@@ -35,8 +37,8 @@ def render_files(
 ) -> Bundle | Unrenderable:
     """Render the data of the projection Secret. An RBD backend needs its `key`.
 
-    An unreadable option keeps its value from the `mounted` files, so that the service keeps running and still gets
-    every other change, such as a new key.
+    An unreadable option and an omitted limit keep their values from the `mounted` files, so that the service keeps
+    running and still gets every other change, such as a new key.
     """
     spec = backend.spec
     name = backend.metadata.name
@@ -48,6 +50,7 @@ def render_files(
     for option in unreadable(BACKEND_TYPES, driver_section(spec.type), extra, running):
         del extra[option]
         extra |= {option: running[option]} if option in running else {}
+    extra |= kept_limits(backend, mounted or {}).options.get(BACKEND_SECTION, {})
 
     try:
         if spec.type == "NFS" and spec.nfs is not None:
@@ -82,6 +85,12 @@ def option_faults(backend: CinderBackend, mounted: Mapping[str, bytes]) -> dict[
     running = options_in_effect(backend.metadata.name, mounted)
     found = unreadable(BACKEND_TYPES, driver_section(backend.spec.type), _extra_options(backend), running)
     return {f"spec.extraOptions[{key}]": expected for key, expected in found.items()}
+
+
+def kept_limits(backend: CinderBackend, mounted: Mapping[str, bytes]) -> Kept:
+    """Return the mounted limits that the manifest omits, unless their removal is forced."""
+    lost = lost_limits(options_in_effect(backend.metadata.name, mounted), backend.spec)
+    return lost.unless_forced(backend.metadata.annotations or {})
 
 
 def describe_faults(faults: Mapping[str, str]) -> str:

@@ -27,7 +27,7 @@ from moorage.runtime.clusters.placement import UNAVAILABLE
 from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Event, Report
 
-from .holds import WAITING_FOR_MOVES, backend_in_effect, deletion_hold, move_hold, option_hold, storage_hold
+from .holds import WAITING_FOR_MOVES, backend_in_effect, deletion_hold, limit_hold, move_hold, option_hold, storage_hold
 from .manifests import storage_of
 from .render import describe_faults
 from .state import CONFIG_PROJECTED, BackendState
@@ -54,7 +54,7 @@ def report(state: BackendState, outcome: Outcome) -> Report:
     if state.deleting:
         return _detaching(state, outcome)
 
-    finders = (storage_hold, move_hold, option_hold) if isinstance(outcome, Done) else ()
+    finders = (storage_hold, move_hold, option_hold, limit_hold) if isinstance(outcome, Done) else ()
     holds = [hold for find_hold in finders if (hold := find_hold(state))]
     projected = _config_projected(state, outcome, holds[0] if holds else None)
     types = state.types.condition if state.types else find(state.stored, TYPES_READY)

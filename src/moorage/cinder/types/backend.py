@@ -99,9 +99,10 @@ class VolumeType(Model):
     """A volume type that selects the backend."""
 
     name: str = field(
-        doc="Name of the type, unique among the Cinder's backends.",
+        doc="Name of the type, unique among the Cinder's backends. It starts with a letter or digit, and may also have"
+        " dots, underscores, hyphens and inner spaces.",
+        min_length=1,
         max_length=100,
-        pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]*$",
         example="standard",
     )
     private: bool | None = field(

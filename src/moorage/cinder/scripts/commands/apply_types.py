@@ -12,6 +12,7 @@ import json
 import sys
 import uuid
 from collections.abc import Mapping, Sequence
+from importlib import import_module
 from typing import Any
 
 from moorage.cinder.scripts.monitors import type_records as records
@@ -31,13 +32,24 @@ class Conflict(Exception):
     """A declared type cannot be applied as it is written."""
 
 
-def apply(cursor: Any, host: str, revision: str, declared: Sequence[Declared]) -> list[str]:
-    """Apply the declared types and remove the others. Returns the conflicts."""
-    known = records.type_records(cursor, host)
-    for name in known.keys() - {item["name"].lower() for item in declared}:
-        _remove(cursor, known[name])
+def apply(cursor: Any, host: str, revision: str, declared: Sequence[Declared], configured: str = "") -> list[str]:
+    """Apply the declared types and remove the others. Returns the conflicts.
 
+    `configured` is `default_volume_type` of cinder.conf. As in Cinder's own API, that type cannot be removed, because
+    every request without a type would then fail.
+    """
     conflicts = []
+    known = records.type_records(cursor, host)
+    needed = records.type_by_name(cursor, configured)
+    for name in known.keys() - {item["name"].lower() for item in declared}:
+        if needed and known[name].is_ours and known[name].id == needed.id:
+            conflicts.append(
+                f'spec.volumeTypes: the removed type "{needed.name}" stays while default_volume_type names it; remove'
+                " that option from the Cinder's spec.extraConfig, or declare the type again"
+            )
+        else:
+            _remove(cursor, known[name])
+
     privacy = []
     default = None
     for index, item in enumerate(declared):
@@ -60,9 +72,9 @@ def apply(cursor: Any, host: str, revision: str, declared: Sequence[Declared]) -
     return conflicts
 
 
-def detach(cursor: Any, host: str) -> None:
+def detach(cursor: Any, host: str, configured: str = "") -> None:
     """Remove the types of a deleted backend. Its records stay only if one is in use, in case the backend returns."""
-    apply(cursor, host, DETACH, ())
+    apply(cursor, host, DETACH, (), configured)
 
     known = records.type_records(cursor, host)
     if any(record.is_ours and records.type_by_id(cursor, record.id) for record in known.values()):
@@ -173,15 +185,25 @@ def _rename_quotas(cursor: Any, old: str, new: str) -> None:
             cursor.execute(statement, (f"{resource}_{new}", f"{resource}_{old}"))
 
 
+def _configured_default() -> str:
+    """Read the option from the mounted configuration, which oslo.config finds in /etc/cinder/cinder.conf.d."""
+    cfg = import_module("oslo_config.cfg")
+    config = cfg.ConfigOpts()
+    config.register_opt(cfg.StrOpt("default_volume_type", default=""))
+    config([], project="cinder")
+    return str(config.default_volume_type)
+
+
 def main(host: str, revision: str, *declared: str) -> str | None:
     """Return the message with which the command fails, if any."""
     conflicts = []
+    configured = _configured_default()
     try:
         with open_cursor() as cursor:
             if revision == DETACH:
-                detach(cursor, host)
+                detach(cursor, host, configured)
             else:
-                conflicts = apply(cursor, host, revision, [*map(json.loads, declared)])
+                conflicts = apply(cursor, host, revision, [*map(json.loads, declared)], configured)
             cursor.connection.commit()
     except Fault as fault:
         return fault.message
