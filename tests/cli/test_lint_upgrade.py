@@ -77,7 +77,6 @@ def listed(findings):
             'user_enabled_invert: "true", user_enabled_default: "false"',
             {"extraOptions": {"user_enabled_invert": "true", "user_enabled_default": "false"}},
         ),
-        (SAML, {}, "spec.saml.sessionSeconds", "sessionSeconds: 86400", {"saml": {"sessionSeconds": 86400}}),
     ],
 )
 def test_line_is_listed_until_it_is_written(tmp_path, file, spec, path, line, written):

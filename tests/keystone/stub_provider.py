@@ -16,6 +16,7 @@ class StubProvider:
 
     secret: str = "client-secret"
     authority: bytes = b""
+    system_authorities: bytes = b""
     is_down: bool = False
     accepted: tuple = (400, {"error": "invalid_grant"})
     rejected: tuple = (401, {"error": "invalid_client"})
@@ -24,7 +25,7 @@ class StubProvider:
     async def __call__(self, url, *, limit, roots=None, form=None, headers=None, verify=True):
         if self.is_down:
             raise FetchFailed(url)
-        if verify and self.authority not in (roots or b""):
+        if verify and self.authority not in (roots or self.system_authorities):
             raise FetchFailed(url)
 
         status, body = self._respond(url, headers)

@@ -43,7 +43,6 @@ KNOWN_LINES = {
     ("legacy", "spec.extraOptions[use_tls]"): {"extraOptions": {"use_tls": "false"}},
     **{(name, "spec.extraOptions[user_enabled_invert]"): {"extraOptions": EVERYONE_ENABLED} for name in DIRECTORIES},
     ("acme", "spec.mappingSchemaVersion"): {"mappingSchemaVersion": "1.0"},
-    ("corp", "spec.saml.sessionSeconds"): {"saml": {"sessionSeconds": 86400}},
 }
 """0.8.0 accepts these, so they are applied before the upgrade."""
 NEW_LINES = {

@@ -13,6 +13,7 @@ from tests.e2e.federation.federated_keystone import ACME, CORP, protected
 from tests.e2e.sign_on.cloud import PROJECT, SignOnCloud, sign_on_cloud
 from tests.keystone.login.harness import problems
 from tests.real.chromium import chromium, profile
+from tests.real.process import poll
 from tests.real.providers.oidc_provider import OTHER_CLIENT, PUBLIC_CLIENT, SECRET, oidc_provider
 from tests.real.providers.simplesamlphp import simplesamlphp
 
@@ -266,3 +267,22 @@ def test_claims_stay_text_in_a_browser_and_the_terminal(site):
 
     assert done.returncode == 0
     assert json.dumps(text) in done.stdout
+
+
+def test_lost_ca_is_held_although_the_operator_trusts_it(site):
+    """The operator's SSL_CERT_FILE has the provider's CA, but Apache's image does not."""
+
+    def held_fields():
+        backend = json.loads(site.cloud.moorage(f"get idbackend {ACME} -n openstack -o json"))
+        return backend["status"].get("heldChange", {}).get("fields")
+
+    with site.cloud.editing(f"oidc-{ACME}.yaml") as spec:
+        reference = spec["oidc"].pop("caBundleSecretRef")
+    try:
+        site.cloud.moorage("apply -f cloud")
+        poll(lambda: held_fields() == ["spec.oidc.caBundleSecretRef"], what="the edit is held", limit=60, interval=1)
+        assert site.has_access(ACME, site.add_person(ACME, [GROUP]))
+    finally:
+        with site.cloud.editing(f"oidc-{ACME}.yaml") as spec:
+            spec["oidc"]["caBundleSecretRef"] = reference
+        site.cloud.apply()

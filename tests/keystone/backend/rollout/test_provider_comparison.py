@@ -8,7 +8,14 @@ from moorage.core.edits import HeldChange
 from moorage.core.health import Check, Result
 from moorage.keystone.backend.clients.federation.endpoints import Client, Endpoint, Role
 from moorage.keystone.backend.clients.federation.probe import CLIENT_NOT_TESTABLE, RESPONSE_UNCLEAR
-from moorage.keystone.backend.rollout.provider_comparison import Change, Evidence, changes_to_test, hold_of
+from moorage.keystone.backend.rollout.provider_comparison import (
+    CHECKING,
+    Change,
+    Evidence,
+    changes_to_test,
+    hold_of,
+    hold_unless_trusted,
+)
 from moorage.keystone.backend.settings.causes import INPUT_PENDING, PROVIDER_REJECTS, TEST_INCONCLUSIVE
 
 TOKEN = Endpoint(Role.TOKEN, "https://idp/token", "token", client=Client("keystone", "secret"))
@@ -154,3 +161,19 @@ def test_hold_names_only_the_changes_that_cause_it():
 
     assert fields(PASSES, DOWN) == fields(UNCLEAR, DOWN) == fields(PASSES, UNCLEAR) == ("keys",)
     assert fields(DOWN, DOWN) == ("token", "keys")
+
+
+@pytest.mark.parametrize(
+    ("results", "outcome"),
+    [
+        ([Result.PASSED, Result.UNTESTABLE], "trusted"),
+        ([Result.PASSED, Result.PENDING], "checking"),
+        ([Result.PASSED, Result.UNREACHABLE], "held"),
+        ([Result.UNTESTABLE, Result.UNTESTABLE], "held"),
+    ],
+)
+def test_public_cas_are_trusted_only_after_a_passed_probe(results, outcome):
+    hold = HeldChange("UnsafeEdit", "r1", "")
+    checks = {role: Check(role, result, "") for role, result in zip(Role, results, strict=False)}
+
+    assert hold_unless_trusted(checks, hold) == {"trusted": None, "checking": CHECKING, "held": hold}[outcome]

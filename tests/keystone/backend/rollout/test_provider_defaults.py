@@ -5,7 +5,7 @@ from tests.keystone.external.federated import oidc, saml
 
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.keystone.backend.delivery.accepted import accepted_backend, record
-from moorage.keystone.backend.rollout.identity_gate import gate
+from moorage.keystone.backend.rollout.identity_gate import gate, lost_authorities_hold
 from moorage.keystone.backend.settings.compare.provider_defaults import default_protections, omitted_settings
 from moorage.keystone.backend.settings.federation.desired import rules_of
 from moorage.keystone.types.backend import KIND
@@ -47,7 +47,9 @@ def held_fields(backend):
     ("before", "after", "fields"),
     [
         (jwt(60), jwt(), [JWT_AGE]),
-        (jwt(3600), jwt(), [JWT_AGE]),
+        (jwt(299), jwt(), [JWT_AGE]),
+        (jwt(301), jwt(), []),
+        (jwt(599, issuer=ENTRA_ID), jwt(issuer=ENTRA_ID), [JWT_AGE]),
         (jwt(0), jwt(), [JWT_AGE]),
         (jwt(300), jwt(), []),
         (jwt(600, issuer=ENTRA_ID), jwt(issuer=ENTRA_ID), []),
@@ -57,26 +59,48 @@ def held_fields(backend):
         (oidc(), jwt(), []),
         (jwt(60), oidc(oauth2Introspection=ON), [INTROSPECTION_AGE]),
         (oidc(sessionSeconds=60), oidc(), ["spec.oidc.sessionSeconds"]),
-        (saml(sessionSeconds=3600), saml(), ["spec.saml.sessionSeconds"]),
+        (oidc(sessionSeconds=3600), oidc(), []),
+        (saml(sessionSeconds=60), saml(), ["spec.saml.sessionSeconds"]),
+        (saml(sessionSeconds=3600), saml(), []),
+        (jwt(60, sessionSeconds=3600), jwt(), ["spec.oidc.sessionSeconds", JWT_AGE]),
         (saml(sessionSeconds=300), saml(), []),
         (saml(valueDelimiter=";"), saml(), ["spec.saml.valueDelimiter"]),
         (oidc(valueDelimiter=";"), oidc(valueDelimiter="none"), []),
         (by_id(emptyUserID="Allow"), by_id(), ["spec.saml.emptyUserID"]),
         (saml(emptyUserID="Allow"), saml(), []),
-        (oidc(**CA), oidc(), ["spec.oidc.caBundleSecretRef"]),
-        (oidc(**CA), oidc(caBundleSecretRef={"name": "other"}), []),
-        (oidc(), oidc(**CA), []),
-        (saml(idpMetadata=URL | CA), saml(idpMetadata=URL), ["spec.saml.idpMetadata.caBundleSecretRef"]),
-        (saml(idpMetadata=URL | CA), saml(idpMetadata={"url": "https://idp.example.org/other"}), []),
-        (saml(idpMetadata={"inline": "x"} | CA), saml(idpMetadata={"inline": "x"}), []),
+        (oidc(**CA), oidc(), []),
+        (saml(idpMetadata=URL | CA), saml(idpMetadata=URL), []),
     ],
 )
-def test_lost_line_is_held_unless_it_stated_the_default(before, after, fields):
+def test_lost_line_is_held_if_its_default_lifts_a_limit_or_locks_users_out(before, after, fields):
     backend = edited(before, after)
 
     assert held_fields(backend) == fields
     if fields:
         assert record(gate(backend).backend).settings == record(KIND.parse(before)).settings
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "fields"),
+    [
+        (oidc(**CA), oidc(), ["spec.oidc.caBundleSecretRef"]),
+        (oidc(**CA), oidc(caBundleSecretRef={"name": "other"}), []),
+        (oidc(), oidc(**CA), []),
+        (oidc(sessionSeconds=3600), oidc(), []),
+        (saml(idpMetadata=URL | CA), saml(idpMetadata=URL), ["spec.saml.idpMetadata.caBundleSecretRef"]),
+        (saml(idpMetadata=URL | CA), saml(idpMetadata={"url": "https://idp.example.org/other"}), []),
+        (saml(idpMetadata={"inline": "x"} | CA), saml(idpMetadata={"inline": "x"}), []),
+    ],
+)
+def test_removed_ca_needs_a_test(before, after, fields):
+    held = lost_authorities_hold(edited(before, after))
+
+    assert list(held.fields if held else ()) == fields
+
+
+def test_revision_of_a_removed_ca_is_stable():
+    """Users' annotations store it."""
+    assert lost_authorities_hold(edited(oidc(**CA), oidc())).revision == "ids-b41ead6d"
 
 
 @pytest.mark.parametrize("manifest", [jwt(), jwt(300), oidc(oauth2Introspection=ON), saml(), by_id()])
@@ -91,7 +115,7 @@ def test_recorded_backend_reads_back_as_declared(manifest):
     [
         (jwt(), {JWT_AGE: 0}),
         (oidc(oauth2Introspection=ON), {INTROSPECTION_AGE: 0}),
-        (saml(), {"spec.saml.sessionSeconds": 86400}),
+        (saml(), {}),
         (by_id(), {"spec.saml.emptyUserID": "Allow"}),
         (jwt(3600), {}),
         (oidc(), {}),
@@ -130,7 +154,6 @@ def test_hold_quotes_the_delimiter_for_yaml():
 
 def test_held_protections_leave_logins_alone():
     assert gate(unprotected(jwt())).backend.spec.oidc.max_token_age is None
-    assert gate(unprotected(saml())).backend.spec.saml.session_lifetime == 86400
     assert "not_any_of" not in str(rules_of(gate(unprotected(by_id())).backend.spec))
 
 
@@ -139,7 +162,6 @@ def test_held_protections_leave_logins_alone():
     [
         (jwt(), jwt(300)),
         (jwt(), jwt(0)),
-        (saml(), saml(sessionSeconds=300)),
         (by_id(), by_id(emptyUserID="Refuse")),
     ],
 )

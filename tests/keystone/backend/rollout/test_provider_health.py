@@ -10,12 +10,14 @@ from tests.real.certificates import Authority
 
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.health import health_of
+from moorage.keystone.backend.rollout.provider_probing import public_authorities
 from moorage.keystone.backend.settings.reference import KEYSTONES
 from moorage.runtime import probes
 
 pytestmark = pytest.mark.slow
 on_both = pytest.mark.parametrize("env", ["Keystone", "ExternalKeystone"], indirect=True)
 WORKING = ("Working", "ChecksPass")
+CA = "spec.oidc.caBundleSecretRef"
 SECRET = "spec.oidc.clientSecretRef"
 BEARER = {
     "endpoints": {"introspectionEndpoint": f"{ISSUER}/introspect"},
@@ -216,15 +218,42 @@ async def test_wrong_ca_is_held_beside_another_backend(env):
     before = await serve(env, caBundleSecretRef={"name": "staff-ca"})
 
     await env.secret("staff-ca", **{"ca.crt": spare})
-    await assert_held(env, "spec.oidc.caBundleSecretRef", before)
+    await assert_held(env, CA, before)
     assert await verdict(env) == WORKING
+
+
+async def lose_ca(env):
+    """Return the files from before the edit."""
+    before = await serve(env, caBundleSecretRef={"name": "ca"})
+    await env.edit("staff", oidc={"caBundleSecretRef": None})
+    return before
+
+
+@on_both
+async def test_removed_ca_is_held_until_the_provider_has_a_public_one(env):
+    before = await lose_ca(env)
+    env.provider.authority = Authority().pem
+    await assert_held(env, CA, before)
+
+    env.provider.authority = public_authorities()[:200]
+    await assert_rolled_out(env)
+    assert "BEGIN CERTIFICATE" not in await served_text(env)
+
+
+async def test_removed_ca_is_held_if_only_the_operator_trusts_it(env):
+    env.provider.authority = env.provider.system_authorities = Authority().pem
+    await env.secret("ca", **{"ca.crt": env.provider.authority.decode()})
+    await assert_held(env, CA, await lose_ca(env))
+
+    await force(env)
+    await assert_rolled_out(env)
 
 
 async def test_wrong_secret_does_not_pass_during_another_hold(env):
     before = await serve(env)
     await env.edit("staff", oidc={"caBundleSecretRef": {"name": "missing"}})
     await env.secret("client", clientSecret="mistyped")
-    await assert_held(env, "spec.oidc.caBundleSecretRef", before)
+    await assert_held(env, CA, before)
 
 
 async def test_removals_apply_while_a_client_id_is_held(env):

@@ -7,8 +7,8 @@ from tests.keystone.backend.ldap_edits import ldap_spec, options_edit
 from tests.keystone.external import federated
 from tests.real.directory import CORP
 
-from moorage.keystone.backend.settings.compare.edits import risky_edits
 from moorage.keystone.backend.settings.compare.ldap_options import access_warnings
+from moorage.keystone.backend.settings.compare.lost_lines import scope_warnings
 from moorage.keystone.backend.settings.ldap.disabled_accounts import ACCOUNT_LOCK
 from moorage.keystone.backend.settings.mappings.rule_edits import rule_edit_warnings
 from moorage.keystone.types.backend import KIND
@@ -252,8 +252,8 @@ def test_scope_warns_only_when_it_is_removed():
     setting = {"scopes": [*DEFAULT_SCOPES, "groups"]}
     with_it, without_it = (KIND.parse(federated.oidc(**fields)).spec for fields in (setting, {}))
 
-    assert [text.partition(":")[0] for text in risky_edits(with_it, without_it)] == ["spec.oidc.scopes"]
-    assert list(risky_edits(without_it, with_it)) == []
+    assert [text.partition(":")[0] for text in scope_warnings(with_it, without_it)] == ["spec.oidc.scopes"]
+    assert list(scope_warnings(without_it, with_it)) == []
 
 
 def test_rule_for_another_group_warns_of_fewer_conditions():

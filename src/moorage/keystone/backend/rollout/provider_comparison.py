@@ -19,6 +19,10 @@ class Change(NamedTuple):
     in_effect: Endpoint
     declared: Endpoint
 
+    @property
+    def drops_authorities(self) -> bool:
+        return bool(self.in_effect.roots) and not self.declared.roots
+
 
 class Evidence(NamedTuple):
     """The probes of the endpoints in effect and of the declared ones, and what the status remembers.
@@ -74,6 +78,17 @@ def hold_of(changes: list[Change], evidence: Evidence, revision: str) -> HeldCha
     if evidence.rejection and not is_new_evidence:
         return evidence.rejection
     return _held(held, cause, revision)
+
+
+def hold_unless_trusted(checks: Mapping[Role, Check], hold: HeldChange) -> HeldChange | None:
+    """Return None if the probes show that their CAs have signed the provider's certificates.
+
+    Unlike other edits, a removed CA is never taken for the repair of an outage, because it may be a lost line.
+    """
+    results = {check.result for check in checks.values()}
+    if Result.PENDING in results:
+        return CHECKING
+    return None if Result.PASSED in results and Result.UNREACHABLE not in results else hold
 
 
 def _decide(change: Change, evidence: Evidence) -> Decision:

@@ -23,6 +23,7 @@ from moorage.keystone.backend.settings.ldap.trust import PLAIN_TEXT_LINE, implie
 from moorage.keystone.backend.settings.ldap.variant import OPTIONS, BindCredentials, section
 from moorage.keystone.types.backend import DisabledAccounts, Spec
 from moorage.openstack.scripts.access_change import AccessChange
+from moorage.schema.review import Remark
 
 from .effects import Effect, enables_everyone, of_option
 
@@ -231,7 +232,8 @@ def access_warnings(old: Spec, new: Spec) -> Iterator[str]:
 
     edit = OptionsEdit.between(old, new)
     if old.ldap.groups and not new.ldap.groups:
-        yield "spec.ldap.groups: was removed: the directory's groups disappear, and members lose their roles"
+        text = "spec.ldap.groups: was removed: the directory's groups disappear, and members lose their roles"
+        yield Remark(text) if new.groups == () else f"{text}; if you mean that, write groups: [] in spec"
 
     keeps_groups = bool(old.ldap.groups and new.ldap.groups)
     for name in edit.changed:
@@ -241,7 +243,10 @@ def access_warnings(old: Spec, new: Spec) -> Iterator[str]:
 
 
 def _option_warning(edit: OptionsEdit, name: str) -> Iterator[str]:
-    """Warn about an omitted option that changes any access, and about a stated one that may remove some."""
+    """Warn about an omitted option that changes any access, and about a stated one that may remove some.
+
+    A stated option that is sure to admit nobody new is only a remark.
+    """
     effects = edit.effects(name)
     is_flag = name.startswith(ENABLED_PREFIX)
     lost = "their groups" if name.startswith("group_") else "their login or their name"
@@ -259,4 +264,5 @@ def _option_warning(edit: OptionsEdit, name: str) -> Iterator[str]:
         if effect:
             yield f"{path_of(name)}: was removed, so {result}: {effect}"
     elif is_stated and Effect.CUTS_ACCESS in effects:
-        yield f"{path_of(name)}: changes to {edit.shown(name)}: {effect}"
+        text = f"{path_of(name)}: changes to {edit.shown(name)}: {effect}"
+        yield text if Effect.WIDENS_ACCESS in effects else Remark(text)

@@ -12,6 +12,7 @@ from moorage.keystone.backend.settings.mappings.omissions import Comparison, com
 from moorage.keystone.backend.settings.mappings.warnings import missing_attributes
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
 from moorage.keystone.types.federation import DEFAULT_SCOPES
+from moorage.schema.review import Remark
 
 from .lost_qualifiers import restore_qualifiers
 from .provider_defaults import omitted_settings
@@ -51,12 +52,31 @@ def _lost_scopes(old: Spec, new: Spec) -> Iterator[Edit]:
         return
 
     is_stated = new.oidc.scopes != DEFAULT_SCOPES and any(scope not in old.oidc.scopes for scope in new.oidc.scopes)
-    claims = {bare_name(remote.type).lower() for rule in new.mappings or () for remote in rule.remote}
-    removed = sorted(set(old.oidc.scopes).difference(new.oidc.scopes))
-    lost = ", ".join(scope for scope in removed if claims.intersection((scope, *_STANDARD_CLAIMS.get(scope, ()))))
+    lost = ", ".join(scope for scope in _removed_scopes(old, new) if _is_read(scope, new))
     if lost and not is_stated:
         effect = "the provider may stop sending these claims, and users then stop matching the rules that read them"
         yield Edit("spec.oidc.scopes", f"requesting {lost}", "", effect)
+
+
+def scope_warnings(old: Spec, new: Spec) -> Iterator[str]:
+    """Warn about removed scopes, which the test before rollout cannot judge, because it logs nobody in.
+
+    A missing claim matches no rule, so this only removes access. It is a remark unless a rule is known to need them.
+    """
+    if scopes := _removed_scopes(old, new):
+        text = (
+            f"spec.oidc.scopes: no longer has {', '.join(scopes)}: users stop matching the rules that read its claims"
+        )
+        yield text if any(_is_read(scope, new) for scope in scopes) else Remark(text)
+
+
+def _removed_scopes(old: Spec, new: Spec) -> list[str]:
+    return sorted(set(old.oidc.scopes).difference(new.oidc.scopes)) if old.oidc and new.oidc else []
+
+
+def _is_read(scope: str, spec: Spec) -> bool:
+    claims = {bare_name(remote.type).lower() for rule in spec.mappings or () for remote in rule.remote}
+    return not claims.isdisjoint((scope, *_STANDARD_CLAIMS.get(scope, ())))
 
 
 def _lost_attributes(old: Spec, new: Spec) -> Iterator[Edit]:

@@ -1,7 +1,8 @@
 """Find the omitted settings of an OIDC or SAML backend whose defaults differ from what is in effect.
 
-A provider's users cannot be sampled, so such an edit is held until the manifest states a value. The record of the
-settings in effect states every protection that applies. A protection that the record lacks is therefore not in effect.
+A provider's users cannot be sampled, so such an edit is held until the manifest states a value, unless it only
+shortens a limit. The record of the settings in effect states every protection that applies. A protection that the
+record lacks is therefore not in effect.
 """
 
 from collections.abc import Iterator
@@ -48,6 +49,13 @@ class Setting(NamedTuple):
     def protects_by_default(self) -> bool:
         """Whether the field is omitted, and its default differs from the value of a record that lacks it."""
         return self.value is None and self.default != self.unrecorded
+
+    def default_shortens(self, value: int | str) -> bool:
+        """Whether the default is a shorter limit than this one, which only makes users log in sooner.
+
+        A token age of 0 is no limit. The default then turns on a check that may refuse every token.
+        """
+        return isinstance(value, int) and isinstance(self.default, int) and value > self.default
 
 
 def _settings(spec: Spec) -> dict[str, Setting]:
@@ -105,27 +113,42 @@ def _with_value(spec: Spec, setting: Setting, value: object) -> Spec:
 
 def omitted_settings(old: Spec, new: Spec) -> Iterator[Edit]:
     """Yield an edit for each value of `old` that `new` would replace by saying nothing."""
+    yield from (_edit(setting, value) for setting, value in _omitted_values(old, new))
+    yield from omitted_authorities(old, new)
+
+
+def acceptable_omissions(old: Spec, new: Spec) -> Iterator[Edit]:
+    """Yield the omitted settings that need no consent: a limit that gets shorter, and a CA, whose loss is tested."""
+    yield from (
+        _edit(setting, value) for setting, value in _omitted_values(old, new) if setting.default_shortens(value)
+    )
+    yield from omitted_authorities(old, new)
+
+
+def _omitted_values(old: Spec, new: Spec) -> Iterator[tuple[Setting, int | str]]:
     before = _settings(old)
     for name, setting in _settings(new).items():
         value = before[name].value if name in before else None
-        if setting.matters and setting.value is None and value not in (None, setting.default):
-            field = setting.block.alias_of(name)
-            kept = f'"{value}"' if value == ";" else value
-            fix = f"write `{field}: {setting.default}` to accept that, or `{field}: {kept}` to keep the value in effect"
-            yield Edit(setting.path, str(value), f"the default, {setting.default}", f"{_EFFECTS[name]}; {fix}")
-
-    yield from _omitted_authorities(old, new)
+        if setting.matters and setting.value is None and value is not None and value != setting.default:
+            yield setting, value
 
 
-def _omitted_authorities(old: Spec, new: Spec) -> Iterator[Edit]:
-    """Yield an edit if the provider's CA is no longer named.
+def _edit(setting: Setting, value: int | str) -> Edit:
+    field = setting.block.alias_of(setting.name)
+    kept = f'"{value}"' if value == ";" else value
+    fix = f"write `{field}: {setting.default}` to accept that, or `{field}: {kept}` to keep the value in effect"
+    return Edit(setting.path, str(value), f"the default, {setting.default}", f"{_EFFECTS[setting.name]}; {fix}")
 
-    The test before rollout cannot judge that, because the operator may trust CAs that the web server does not.
-    """
+
+def omitted_authorities(old: Spec, new: Spec) -> Iterator[Edit]:
+    """Yield an edit if the provider's CA is no longer named."""
     before, after = _ca_reference(old), _ca_reference(new)
     if before and not after and _metadata_url(old) == _metadata_url(new):
         path = "spec.oidc" if new.oidc else "spec.saml.idpMetadata"
-        effect = f"only public CAs would be trusted; restore `caBundleSecretRef: {{name: {before.name}}}`"
+        effect = (
+            "only public CAs would be trusted, so the provider must pass a test with them."
+            f" If it still has a private CA, restore `caBundleSecretRef: {{name: {before.name}}}`"
+        )
         yield Edit(f"{path}.caBundleSecretRef", before.name, "", effect)
 
 
@@ -142,4 +165,5 @@ def _metadata_url(spec: Spec) -> str | None:
 
 def default_protections(spec: Spec) -> list[Setting]:
     """Return the omitted settings whose defaults are held back if the record lacks them."""
-    return [setting for setting in _settings(spec).values() if setting.protects_by_default and setting.matters]
+    omitted = (setting for setting in _settings(spec).values() if setting.protects_by_default and setting.matters)
+    return [setting for setting in omitted if not setting.default_shortens(setting.unrecorded)]
