@@ -189,6 +189,20 @@ spec:
                 description: The tool that writes the OIDC backends' identity providers, mappings and protocols, from the
                   files of moorage export --layout kolla-native. Moorage then only compares those objects, and manages domains,
                   groups and roles. When unset, Moorage writes them itself.
+              projects:
+                type: object
+                description: What this Keystone's KeystoneProjects may declare.
+                properties:
+                  allowedRoles:
+                    type: array
+                    items:
+                      type: string
+                    description: Further roles that projects may give, beyond those that are known to stay in a project. Removing
+                      a role revokes it. Cloud-wide roles, such as admin, stay refused.
+                    maxItems: 64
+                    x-kubernetes-list-type: atomic
+                    example:
+                    - image_publisher
             required:
             - authURL
             - adminCredential

@@ -1629,6 +1629,9 @@ spec:
                               adopted:
                                 type: boolean
                                 description: Whether the assignment existed before it was declared.
+                              consented:
+                                type: boolean
+                                description: Whether it rests on the Keystone's spec.projects.allowedRoles.
                             required:
                             - role
                             - roleID
@@ -1656,6 +1659,9 @@ spec:
                               adopted:
                                 type: boolean
                                 description: Whether the assignment existed before it was declared.
+                              consented:
+                                type: boolean
+                                description: Whether it rests on the Keystone's spec.projects.allowedRoles.
                             required:
                             - role
                             - roleID
@@ -1683,6 +1689,9 @@ spec:
                               adopted:
                                 type: boolean
                                 description: Whether the assignment existed before it was declared.
+                              consented:
+                                type: boolean
+                                description: Whether it rests on the Keystone's spec.projects.allowedRoles.
                               domain:
                                 type: string
                                 description: Name of the domain, if it is not this backend's.
@@ -1721,6 +1730,9 @@ spec:
                               adopted:
                                 type: boolean
                                 description: Whether the assignment existed before it was declared.
+                              consented:
+                                type: boolean
+                                description: Whether it rests on the Keystone's spec.projects.allowedRoles.
                               domain:
                                 type: string
                                 description: Name of the domain, if it is not this backend's.

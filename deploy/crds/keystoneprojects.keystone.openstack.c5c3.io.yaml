@@ -85,8 +85,8 @@ spec:
                 enum:
                 - Manage
                 - Adopt
-                description: Manage creates the project. Adopt takes over an existing one, which the deletion of this resource
-                  then leaves enabled.
+                description: Manage creates the project. Adopt takes over an existing one. Unless Moorage created that, the
+                  deletion of this resource leaves it enabled.
                 default: Manage
               enabled:
                 type: boolean
@@ -129,8 +129,8 @@ spec:
                       type: array
                       items:
                         type: string
-                      description: Roles of the group's members, or [] for none. Cloud-wide roles, such as admin and service,
-                        are refused.
+                      description: Roles of the group's members, or [] for none. A role that is not known to stay in a project
+                        must be in the Keystone's spec.projects.allowedRoles.
                       maxItems: 16
                       x-kubernetes-list-type: set
                       example:
@@ -404,7 +404,10 @@ spec:
                 description: Id of the project that was created or adopted.
               adopted:
                 type: boolean
-                description: Whether the project was adopted. It then stays so in mode Manage.
+                description: Whether the project was adopted. An edit of spec.mode does not change it.
+              installation:
+                type: string
+                description: The installation that the tags of a created project name.
               applied:
                 type: object
                 description: The settings that a removal must undo.
@@ -438,8 +441,8 @@ spec:
                           type: array
                           items:
                             type: string
-                          description: Roles of the group's members, or [] for none. Cloud-wide roles, such as admin and service,
-                            are refused.
+                          description: Roles of the group's members, or [] for none. A role that is not known to stay in a
+                            project must be in the Keystone's spec.projects.allowedRoles.
                           maxItems: 16
                           x-kubernetes-list-type: set
                           example:
@@ -455,6 +458,37 @@ spec:
                     items:
                       type: string
                     description: The backends that may have granted roles.
+                    x-kubernetes-list-type: atomic
+                  members:
+                    type: array
+                    items:
+                      type: object
+                      description: A group that has roles on the project, as its backend has recorded them.
+                      properties:
+                        backend:
+                          type: string
+                          description: Name of the backend.
+                        domain:
+                          type: string
+                          description: Name of the group's domain.
+                        name:
+                          type: string
+                          description: Name of the group.
+                        id:
+                          type: string
+                          description: Id of the group.
+                        roles:
+                          type: object
+                          additionalProperties:
+                            type: string
+                          description: The ID of each role, by its name.
+                      required:
+                      - backend
+                      - domain
+                      - name
+                      - id
+                      - roles
+                    description: The roles that must end once they leave the file, even without their backend.
                     x-kubernetes-list-type: atomic
                   quotas:
                     type: array

@@ -657,6 +657,20 @@ spec:
                       type: string
                     description: Dashboards that may receive a token by websso, each a URL.
                     maxItems: 64
+              projects:
+                type: object
+                description: What this Keystone's KeystoneProjects may declare.
+                properties:
+                  allowedRoles:
+                    type: array
+                    items:
+                      type: string
+                    description: Further roles that projects may give, beyond those that are known to stay in a project. Removing
+                      a role revokes it. Cloud-wide roles, such as admin, stay refused.
+                    maxItems: 64
+                    x-kubernetes-list-type: atomic
+                    example:
+                    - image_publisher
               gateway:
                 type: object
                 description: An HTTPRoute for the API. Its host name is the default public endpoint.

@@ -25,6 +25,16 @@ class BlockedHostWarning(str):
     host: str
 
 
+class LateRefusal(str):
+    """A warning about a value that the controller refuses unless another resource permits it.
+
+    A GitOps tool tests a whole commit before it applies that other resource, so admission must let the value pass.
+    `lint` sees both, and prints an error.
+    """
+
+    __slots__ = ()
+
+
 class Remark(str):
     """A warning about an edit that says what it means, such as a removal of access.
 

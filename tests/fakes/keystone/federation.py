@@ -79,6 +79,11 @@ class Federated:
 
     # --- for tests
 
+    def is_same_name(self, name: str, other: str) -> bool:
+        """Compare the names of projects and roles as MariaDB does, whose collation also takes ß for s."""
+        plain = str.maketrans("éßÉ", "ese")
+        return name.translate(plain).lower() == other.translate(plain).lower()
+
     def role(self, name: str, *, domain: str | None = None) -> str:
         """Create a role and return its ID."""
         return _add(self.roles, name=name, domain_id=domain)
@@ -302,7 +307,7 @@ class Federated:
 
     async def _list_roles(self, request: web.Request) -> web.Response:
         desired = request.query.get("domain_id")
-        found = [item for item in _filtered(self.roles, request, "name") if item["domain_id"] == desired]
+        found = [item for item in self._named(self.roles.values(), request) if item["domain_id"] == desired]
         return web.json_response({"roles": found, "links": {"next": None}})
 
     async def _list_inferences(self, _: web.Request) -> web.Response:
@@ -319,12 +324,20 @@ class Federated:
         return self._deleted(self.roles, "role", request.match_info["id"])
 
     async def _list_projects(self, request: web.Request) -> web.Response:
-        return web.json_response(
-            {"projects": _filtered(self.projects, request, "domain_id", "name", "parent_id"), "links": {"next": None}}
-        )
+        found = self._named(_filtered(self.projects, request, "domain_id", "parent_id"), request)
+        return web.json_response({"projects": found, "links": {"next": None}})
+
+    def _named(self, items: Iterable[Item], request: web.Request) -> list[Item]:
+        return [item for item in items if self.is_same_name(item["name"], request.query.get("name", item["name"]))]
+
+    def _is_taken(self, others: Iterable[Item], domain: str, name: str) -> bool:
+        return any(item["domain_id"] == domain and self.is_same_name(item["name"], name) for item in others)
 
     async def _post_project(self, request: web.Request) -> web.Response:
-        return self._post(self.projects, "project", (await request.json())["project"])
+        desired = (await request.json())["project"]
+        if self._is_taken(self.projects.values(), desired["domain_id"], desired["name"]):
+            return error(409, "Conflict occurred attempting to store project.")
+        return self._post(self.projects, "project", desired)
 
     async def _patch_project(self, request: web.Request) -> web.Response:
         id, changes = request.match_info["id"], (await request.json())["project"]
@@ -333,8 +346,8 @@ class Federated:
 
         project = self.projects[id]
         others = [item for item in self.projects.values() if item is not project]
-        if any((item["name"], item["domain_id"]) == (changes.get("name"), project["domain_id"]) for item in others):
-            return error(409, "Conflict occurred attempting to store project.")
+        if "name" in changes and self._is_taken(others, project["domain_id"], changes["name"]):
+            return error(500, "Keystone 30 crashes on a name that is taken.")
         has_enabled_child = any(item.get("parent_id") == id and item.get("enabled", True) for item in others)
         if changes.get("enabled") is False and has_enabled_child:
             return error(403, f"Cannot disable project {id} since its subtree contains enabled projects.")

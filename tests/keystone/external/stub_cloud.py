@@ -5,6 +5,7 @@ tests/e2e/existing checks the same behaviour on a real one.
 
 import hashlib
 import uuid
+from collections.abc import Collection
 from dataclasses import dataclass, field
 
 from aiohttp import web
@@ -40,6 +41,8 @@ class StubCloud(StubKeystone):
     sql_users: dict = field(default_factory=dict)
     directory_groups: dict = field(default_factory=dict)
     """The name of each group in the directory, by the value of its ID attribute."""
+    broken_groups: Collection[str] = ()
+    """Keystone fails to look these names up."""
     directory_is_down: bool = False
     unreachable: str = UNREACHABLE_URL
     bind_password: str = BIND_PASSWORD
@@ -195,6 +198,9 @@ class StubCloud(StubKeystone):
             return failure
 
         wanted = request.query.get("name", "").lower()
+        if wanted in self.broken_groups:
+            return error(500, "An unexpected error prevented the server from fulfilling your request.")
+
         assert wanted or self.lists_groups, "a directory may have 100,000 groups"
         ids = [self.map_group(domain, id) for id, name in self.directory_groups.items() if wanted in ("", name.lower())]
         groups = [self.federated.groups[id] for id in ids]

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from tests.fakes.keystone.services import DEFAULTS
 from tests.keystone import roles
 from tests.keystone.clouds import Cloud
-from tests.keystone.external.harness import NAMESPACE, REFERENCE
+from tests.keystone.external.harness import CLOUDS, NAMESPACE, REFERENCE
 from tests.keystone.state.harness import directory
 
 from moorage.app.resources.status import state_of
@@ -67,6 +67,9 @@ class Teams:
         revision = (await self.stored(name))["status"]["heldChange"]["revision"]
         await self.env.edit(name, PROJECTS, annotations={FORCE_ROLLOUT: revision})
         await self.env.settle()
+
+    async def allow_roles(self, *roles):
+        await self.env.edit("cloud", CLOUDS, projects={"allowedRoles": list(roles)} if roles else None)
 
     async def stored(self, name="optics"):
         return await self.env.get(name, PROJECTS)

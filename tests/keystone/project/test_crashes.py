@@ -1,5 +1,6 @@
 """The controllers converge after a crash at any write to Kubernetes or the cloud."""
 
+import re
 from contextlib import asynccontextmanager, suppress
 from itertools import count
 
@@ -26,6 +27,18 @@ async def edit(teams):
     await teams.declare(name="photonics", groups=[entry("ops", "reader")], quotas={"compute": {"cores": 4}})
 
 
+async def demote(teams):
+    await teams.apply()
+    await teams.declare(groups=[entry("staff", "reader")])
+
+
+async def release(teams):
+    await teams.apply()
+    await teams.env.edit(onDelete="Release")
+    await teams.env.delete("corp")
+    await teams.env.delete("optics", PROJECTS)
+
+
 async def retain(teams):
     await teams.apply()
     await teams.env.delete("optics", PROJECTS)
@@ -42,10 +55,15 @@ async def restore(teams):
     await teams.declare()
 
 
+def tags_of(project):
+    """Each cloud has its own UIDs."""
+    return [re.sub(r"[0-9a-f]{32}", "UID", tag) for tag in project.get("tags", ())]
+
+
 async def snapshot(teams):
     projects = teams.keystone.projects.values()
     return {
-        "projects": [(project["name"], project["enabled"], project.get("tags")) for project in projects],
+        "projects": [(project["name"], project["enabled"], tags_of(project)) for project in projects],
         "roles": teams.granted(),
         "limits": {service: limits for (service, _), limits in teams.openstack.limits.items() if limits},
         "types": {name for name, _ in teams.openstack.access},
@@ -53,7 +71,7 @@ async def snapshot(teams):
     }
 
 
-@pytest.mark.parametrize("step", [create, adopt, edit, retain, delete, restore])
+@pytest.mark.parametrize("step", [create, adopt, edit, demote, release, retain, delete, restore])
 @pytest.mark.sample(3)
 async def test_project_converges(tmp_path, step):
     numbers = count()

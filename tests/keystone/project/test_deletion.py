@@ -3,7 +3,7 @@
 import pytest
 from tests.crashpoints import cached_context, observed
 from tests.keystone.external.harness import CLOUDS, LOOPBACK
-from tests.keystone.project.harness import MEMBER, PROJECTS
+from tests.keystone.project.harness import MEMBER, PROJECTS, entry
 
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.meta import key_of
@@ -24,6 +24,7 @@ def events(teams):
 async def test_restored_file_restores_the_team(teams):
     await teams.apply()
     project = teams.project()
+    tags = project["tags"]
 
     await teams.delete()
     assert await teams.stored() is None
@@ -33,7 +34,7 @@ async def test_restored_file_restores_the_team(teams):
     await teams.apply()
     assert list(teams.keystone.projects.values()) == [project]
     assert (project["enabled"], teams.granted()) == (True, {MEMBER})
-    assert project["tags"] == ["moorage:project:openstack:optics"]
+    assert project["tags"] == tags
 
 
 async def test_restored_file_does_not_end_a_suspension(teams):
@@ -121,6 +122,9 @@ async def test_project_that_cannot_be_disabled_loses_its_roles_and_waits_until_f
     assert await teams.stored() is None
     assert teams.project()["enabled"]
 
+    await teams.apply(groups=[entry("ops")])
+    assert await teams.reason() == "ProjectAlreadyExists", "it is still the former team's"
+
 
 async def test_policy_is_read_again_before_the_project_is_deleted(teams):
     await teams.apply(deletionPolicy="Delete")
@@ -146,12 +150,14 @@ async def test_deletion_waits_for_keystone(teams):
     assert (await teams.stored(), teams.project()["enabled"]) == (None, False)
 
 
-async def test_deletion_without_the_credential_finishes_with_a_warning(teams):
+async def test_deletion_without_the_credential_waits_until_forced(teams):
     await teams.apply()
     await teams.env.delete("admin", SECRETS)
 
     await teams.delete()
+    assert await cause(teams) == "ProjectNotDisabled"
 
+    await teams.force()
     assert await teams.stored() is None
     assert "ProjectAbandoned" in events(teams)
 

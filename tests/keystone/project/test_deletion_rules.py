@@ -1,6 +1,7 @@
 """The next step of a deletion in each observed state. test_deletion.py runs whole deletions."""
 
 from dataclasses import replace
+from unittest.mock import ANY
 
 import pytest
 from tests.keystone.external.harness import REFERENCE
@@ -11,18 +12,26 @@ from moorage.core.outcome import Waiting
 from moorage.keystone.backend.settings.reference import API_NOT_READY, NO_CREDENTIAL, NO_KEYSTONE
 from moorage.keystone.backend.settings.render_inputs import Fault
 from moorage.keystone.project.decide_deletion import deletion_step, held_deletion
+from moorage.keystone.project.markers import Marker, Retention
+from moorage.keystone.project.members import MemberRole, Standing, TrackedRole
+from moorage.keystone.project.ownership import Claimant, TeamRole
 from moorage.keystone.project.services.state import Contents
-from moorage.keystone.project.state import DeleteProject, ProjectState, RoleReport, UpdateProject
+from moorage.keystone.project.state import DeleteProject, ProjectState, RevokeRole, RoleReport, UpdateProject
 from moorage.keystone.types.project import KIND
 from moorage.openstack.identity.projects import Project
 from moorage.runtime.spec import Event, Finalized
 
-OWNER, RETAINED = "moorage:project:openstack:optics", "moorage:retained:enabled"
-ENABLED = Project("id", "optics", "corp", tags=(OWNER,))
-DISABLED = replace(ENABLED, enabled=False, tags=(OWNER, RETAINED))
+TEAM = TeamRole("corp", "staff", "member")
+MARKER = Marker("moorage:project:openstack:optics", "here")
+RETAINED = MARKER._replace(retention=Retention.ENABLED, team=frozenset({TEAM.digest}))
+ADOPTED = Project("id", "optics", "corp")
+ENABLED = replace(ADOPTED, tags=tuple(MARKER.tags))
+DISABLED = replace(ADOPTED, enabled=False, tags=tuple(RETAINED.tags))
+ROLE = MemberRole("corp", "corp", "staff", "1", "member", "2")
 REVISION = "delete-12345678"
 FAILURE = Waiting("WriteFailed", "refused")
 ROLES_REMAIN = (RoleReport("other", None, False), RoleReport("corp", Waiting("WaitingForBackend", "later"), False))
+WITH_CHILD = {"found": replace(DISABLED, enabled=True), "enabled_children": ("thesis",)}
 KEPT = [("Normal", "ProjectRetained")]
 
 
@@ -30,7 +39,8 @@ def state(*, force="", spec=(), **observed):
     """A disabled and empty project with the policy Delete, unless the arguments differ."""
     obj = manifest(REFERENCE, **{"deletionPolicy": "Delete", **dict(spec)})
     obj["metadata"] |= {"uid": "1234567890", "annotations": {FORCE_ROLLOUT: force}}
-    return ProjectState(KIND.parse(obj), **{"found": DISABLED, "contents": Contents(), **observed})
+    defaults = {"found": DISABLED, "contents": Contents(), "claimant": Claimant("here", team=frozenset({TEAM}))}
+    return ProjectState(KIND.parse(obj), **(defaults | observed))
 
 
 def final_events(given):
@@ -43,17 +53,34 @@ def test_empty_project_is_deleted():
     assert deletion_step(state()) == DeleteProject()
 
 
-@pytest.mark.parametrize("found", [ENABLED, replace(DISABLED, enabled=True)], ids=["first", "enabled by hand"])
-def test_project_is_disabled_first(found):
-    step = deletion_step(state(found=found, roles=ROLES_REMAIN))
+@pytest.mark.parametrize(
+    ("observed", "changes"),
+    [
+        pytest.param({"found": ENABLED}, {"enabled": False, "tags": RETAINED.tags}, id="first"),
+        pytest.param(
+            {"found": replace(DISABLED, enabled=True), "claimant": Claimant()}, {"enabled": False}, id="by hand"
+        ),
+        pytest.param({"found": ENABLED, "enabled_children": ("thesis",)}, {"tags": RETAINED.tags}, id="with a child"),
+        pytest.param(
+            {"found": replace(ENABLED, enabled=False)},
+            {"tags": RETAINED._replace(retention=Retention.DISABLED).tags},
+            id="suspended",
+        ),
+        pytest.param(
+            {"found": replace(ADOPTED, tags=tuple(MARKER._replace(backends=("old",)).tags))},
+            {"enabled": False, "tags": RETAINED._replace(backends=("old",)).tags},
+            id="after its backend",
+        ),
+    ],
+)
+def test_project_is_disabled_and_marked_first(observed, changes):
+    assert deletion_step(state(roles=ROLES_REMAIN, **observed)) == UpdateProject(changes)
 
-    assert step == UpdateProject({"enabled": False, "tags": [OWNER, RETAINED]})
 
+def test_role_without_a_backend_is_revoked_before_any_hold():
+    given = state(tracked=(TrackedRole(ROLE, Standing.UNTRACKED),), contents=Contents(data=("volume thesis",)))
 
-def test_suspended_project_is_marked_as_such():
-    step = deletion_step(state(found=replace(ENABLED, enabled=False)))
-
-    assert step == UpdateProject({"enabled": False, "tags": [OWNER, "moorage:retained:disabled"]})
+    assert deletion_step(given) == RevokeRole(ROLE)
 
 
 @pytest.mark.parametrize(
@@ -61,7 +88,7 @@ def test_suspended_project_is_marked_as_such():
     [
         {"unknown": Fault(API_NOT_READY, "down")},
         {"roles": ROLES_REMAIN},
-        {"roles": ROLES_REMAIN, "spec": {"mode": "Adopt"}},
+        {"roles": ROLES_REMAIN, "found": ADOPTED},
         {"contents": None},
         {"failure": FAILURE},
     ],
@@ -83,6 +110,9 @@ def test_deletion_waits_without_a_hold(observed):
         ({"contents": Contents(uninspected=("nova",))}, "ServiceNotInspected", REVISION),
         ({"contents": Contents(uninspected=("nova",)), "force": "delete-other"}, "ServiceNotInspected", REVISION),
         ({"found": ENABLED, "failure": FAILURE}, "ProjectNotDisabled", REVISION),
+        (WITH_CHILD, "ProjectNotDisabled", REVISION),
+        ({"unknown": Fault(NO_CREDENTIAL, "gone")}, "ProjectNotDisabled", REVISION),
+        ({"tracked": (TrackedRole(ROLE, Standing.DECLARED_BY_BACKEND),), "force": REVISION}, "RoleStillDeclared", ANY),
     ],
 )
 def test_deletion_is_held(observed, cause, revision):
@@ -104,18 +134,19 @@ def test_force_deletes_a_project_that_could_not_be_inspected():
     "observed",
     [
         {"spec": {"deletionPolicy": "Retain"}},
-        {"spec": {"mode": "Adopt"}, "found": ENABLED},
+        {"found": ADOPTED},
         {"found": ENABLED, "failure": FAILURE, "force": REVISION},
+        WITH_CHILD | {"force": REVISION},
     ],
-    ids=["Retain", "adopted", "forced while it cannot be disabled"],
+    ids=["Retain", "adopted", "forced while it cannot be disabled", "forced with a child"],
 )
 def test_project_is_kept(observed):
     assert final_events(state(**observed)) == KEPT
 
 
-@pytest.mark.parametrize("found", [ENABLED, DISABLED])
+@pytest.mark.parametrize("found", [ADOPTED, DISABLED])
 def test_event_says_whether_the_kept_project_is_disabled(found):
-    (event,) = deletion_step(state(spec={"mode": "Adopt"}, found=found)).events
+    (event,) = deletion_step(state(spec={"deletionPolicy": "Retain"}, found=found)).events
 
     assert event.message.endswith("disabled") != found.enabled
 
@@ -126,6 +157,13 @@ def test_deleted_project_reports_only_its_deletion():
     assert final_events(state(found=None, events=(deleted,))) == [("Normal", "ProjectDeleted")]
 
 
-@pytest.mark.parametrize("reason", [NO_KEYSTONE, NO_CREDENTIAL])
-def test_project_without_its_keystone_is_abandoned(reason):
-    assert final_events(state(unknown=Fault(reason, "gone"))) == [("Warning", "ProjectAbandoned")]
+@pytest.mark.parametrize(
+    ("reason", "observed"),
+    [
+        (NO_KEYSTONE, {}),
+        (NO_CREDENTIAL, {"spec": {"keystoneRef": {"name": "deployed"}}}),
+        (NO_CREDENTIAL, {"force": REVISION}),
+    ],
+)
+def test_project_without_its_keystone_is_abandoned(reason, observed):
+    assert final_events(state(unknown=Fault(reason, "gone"), **observed)) == [("Warning", "ProjectAbandoned")]

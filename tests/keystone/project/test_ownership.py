@@ -1,5 +1,7 @@
 """Which project a resource gets, and which attributes it writes."""
 
+import operator
+
 import pytest
 from tests.crashpoints import cached_context, reconcile_until_stable
 from tests.fakes.keystone.strict import ADMIN_PROJECT
@@ -57,9 +59,105 @@ async def test_taken_name_delays_no_suspension_or_removal_and_gets_no_role(teams
     await teams.apply(name="photonics", enabled=False, groups=[entry(), entry("ops")])
 
     assert await teams.reason() == "NameTaken"
+    assert teams.project("photonics")["id"] in await teams.message()
     assert not teams.project()["enabled"]
     assert teams.openstack.access == set()
     assert teams.granted() == {MEMBER}
+
+
+@pytest.mark.parametrize(("existing", "declared"), [("HPC", "hpc"), ("Équipe", "equipe"), ("Straße", "strase")])
+async def test_name_is_taken_in_every_spelling_that_keystone_takes_for_it(teams, existing, declared):
+    teams.add_project(existing)
+
+    await teams.apply(name=declared)
+    assert await teams.reason() == "ProjectAlreadyExists"
+    assert repr(existing) in await teams.message()
+
+    await teams.apply()
+    await teams.apply(name=declared)
+    assert await teams.reason() == "NameTaken"
+
+
+async def test_other_spelling_is_free_in_a_case_sensitive_database(teams):
+    teams.keystone.is_same_name = operator.eq
+    teams.add_project("OPTICS")
+
+    await teams.apply()
+
+    assert teams.granted() == {MEMBER}
+
+
+async def test_adoption_keeps_the_spelling_unless_one_is_written(teams):
+    names = [f"TEAM-{number}" for number in range(6)]
+    for name in names:
+        teams.add_project(name)
+        await teams.declare(name.lower(), mode="Adopt", domainName="CORP", groups=[entry("staff", "Member")])
+
+    await teams.env.settle()
+    assert teams.granted() == {("staff", "member", name) for name in names}
+
+    await teams.apply("team-0", name="Team-0", mode="Adopt", domainName="CORP")
+    assert teams.project("Team-0")
+
+
+async def test_created_project_stays_created(teams):
+    await teams.apply()
+    await teams.apply(mode="Adopt")
+
+    await teams.delete()
+
+    assert not teams.project()["enabled"]
+
+
+async def test_name_of_a_deleted_adopted_project_is_not_adopted_again(teams):
+    id = teams.add_project("optics")
+    await teams.apply(mode="Adopt")
+    teams.keystone._drop(teams.keystone.projects, "project", id)
+    teams.add_project("optics")
+
+    await teams.env.settle()
+
+    assert (await teams.reason(), teams.granted()) == ("ProjectNotFound", set())
+
+
+async def test_kept_project_goes_to_a_new_team_only_by_adoption(teams):
+    await teams.apply()
+    await teams.delete()
+
+    await teams.apply(groups=[entry("ops")])
+    assert await teams.reason() == "ProjectAlreadyExists"
+    assert (teams.project()["enabled"], teams.granted()) == (False, set())
+
+    await teams.apply(groups=[entry("ops")], mode="Adopt")
+    assert (teams.project()["enabled"], teams.granted()) == (True, {("ops", "member", "optics")})
+
+    await teams.delete()
+    assert not teams.project()["enabled"]
+
+
+async def test_team_that_was_removed_after_its_backend_returns_with_it(teams):
+    await teams.apply(domainName="Default")
+    await teams.env.delete("corp")
+    await teams.env.settle()
+    await teams.delete()
+
+    await teams.env.attach_groups("corp", None)
+    await teams.apply(domainName="Default")
+
+    assert (teams.project()["enabled"], teams.granted()) == (True, {MEMBER})
+
+
+async def test_suspension_names_the_children_that_prevent_it(teams):
+    await teams.apply()
+    child = teams.add_project("thesis", parent_id=teams.project()["id"])
+
+    await teams.apply(enabled=False, description="closed")
+    assert (await teams.reason(), teams.project()["description"]) == ("ProjectNotDisabled", "closed")
+    assert "thesis" in await teams.message()
+
+    teams.keystone.projects[child]["enabled"] = False
+    await teams.env.settle()
+    assert not teams.project()["enabled"]
 
 
 async def test_existing_project_needs_adoption(teams):
@@ -142,12 +240,13 @@ async def test_project_of_another_installation_is_not_adopted(teams):
 async def test_changes_by_hand_are_put_back_and_other_tags_stay(teams):
     await teams.apply(description="Quantum optics", enabled=True)
     project = teams.project()
+    marker = project["tags"]
     project |= {"name": "renamed", "description": "", "enabled": False, "tags": ["billing"]}
 
     await teams.env.settle()
 
     assert (project["name"], project["description"], project["enabled"]) == ("optics", "Quantum optics", True)
-    assert project["tags"] == ["billing", "moorage:project:openstack:optics"]
+    assert project["tags"] == ["billing", *marker]
 
 
 async def test_only_a_written_line_enables_a_project(teams):

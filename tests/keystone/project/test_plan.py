@@ -36,14 +36,14 @@ async def test_role_that_its_replacement_implies_has_no_mark(site):
     keystone.implications[keystone.role("manager")] = [ids["member"]]
     keystone.implications[ids["member"]] = [keystone.role("between")]
     keystone.implications[keystone.implications[ids["member"]][0]] = [ids["reader"]]
-    keystone.role("unrelated")
+    keystone.role("creator")
     await site.apply(with_role("member"), directory())
 
     assert marks(await plan(site, with_role("reader"), directory())) == {"create": [], "delete": ["cuts-access"]}
     assert marks(await plan(site, with_role("manager"), directory())) == {"create": ["widens-access"], "delete": []}
 
     both = {"create": ["widens-access"], "delete": ["cuts-access"]}
-    assert marks(await plan(site, with_role("unrelated"), directory())) == both
+    assert marks(await plan(site, with_role("creator"), directory())) == both
 
     site.cloud.directory_groups["2"] = "guests"
     assert marks(await plan(site, project(groups=[entry("guests", "reader")]), directory())) == both

@@ -7,8 +7,10 @@ from tests.keystone.project.harness import MEMBER, PROJECTS, entry
 from tests.keystone.roles import declare
 
 from moorage.core.edits import held_change_of
+from moorage.core.health import health_of
+from moorage.keystone.backend.clients.ldap.result import Impact, ProbeResult
 from moorage.keystone.backend.controller import CONTROLLER as BACKEND_CONTROLLER
-from moorage.keystone.backend.reconcile.roles import project_entries
+from moorage.keystone.backend.reconcile.roles import capacity
 from moorage.keystone.project.controller import CONTROLLER
 
 OTHER = ("ops", "member", "other")
@@ -46,6 +48,7 @@ async def test_broken_entry_harms_no_other_entry_project_or_backend(teams, broke
     await teams.apply(groups=[broken, entry("ops", "reader")])
 
     assert await teams.reason() == reason
+    assert health_of(await teams.stored()).verdict == "Failing"
     assert teams.granted() == {OTHER, ("ops", "reader", "optics")}
     assert await teams.reason("other") == "AllReady"
     assert await teams.backend_is_ready()
@@ -53,7 +56,9 @@ async def test_broken_entry_harms_no_other_entry_project_or_backend(teams, broke
 
 async def test_role_that_comes_to_imply_admin_is_revoked(teams):
     role = teams.keystone.role("lead")
+    await teams.allow_roles("lead")
     await teams.apply(groups=[entry("staff", "lead", "member")])
+    assert ("staff", "lead", "optics") in teams.granted()
 
     teams.keystone.implications[role] = [teams.keystone.role("service")]
     await teams.env.settle()
@@ -178,16 +183,40 @@ async def test_ldap_edit_that_hides_a_projects_group_is_held(teams):
 
     await teams.apply(groups=[entry()])
     assert teams.granted() == {MEMBER}, "a removal does not wait for the hold"
+    assert await teams.reason() == "AllReady"
+
+
+async def test_project_is_working_only_while_it_gives_access(teams):
+    await teams.apply()
+    assert health_of(await teams.stored()).verdict == "Working"
+
+    teams.env.probe = lambda _target: ProbeResult("False", "BindFailed", "invalid credentials", Impact.REJECTED)
+    await teams.env.settle()
+    assert health_of(await teams.stored()).reason == "BackendFailing"
+
+    await teams.apply("other", groups=[])
+    assert health_of(await teams.stored("other")).reason == "NoRoles"
 
 
 async def test_full_backend_refuses_only_new_entries(teams, monkeypatch):
-    monkeypatch.setattr(project_entries, "MAX_ASSIGNMENTS", 1)
+    monkeypatch.setattr(capacity, "MAX_ASSIGNMENTS", 1)
     await teams.apply("other", groups=[entry("ops")])
 
     await teams.apply()
-
     assert await teams.reason() == "TooManyAssignments"
     assert teams.granted() == {OTHER}
+
+    await teams.apply("other", groups=[entry("staff", "reader")])
+    assert teams.granted() == {("staff", "reader", "other")}, "a project keeps its places"
+
+
+async def test_entries_that_name_nothing_take_no_place(teams, monkeypatch):
+    monkeypatch.setattr(capacity, "MAX_ASSIGNMENTS", 1)
+    await teams.declare("astronomy", groups=[entry("nobody"), entry("ops", "manager")])
+
+    await teams.apply()
+
+    assert teams.granted() == {MEMBER}
 
 
 def rules(**groups_claim):

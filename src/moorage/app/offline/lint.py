@@ -15,7 +15,17 @@ from moorage.runtime.manifests import files as manifest_files
 from moorage.runtime.manifests import gitops
 from moorage.runtime.manifests.definitions import Override, keep_last
 from moorage.runtime.manifests.files import Manifest, Note
-from moorage.runtime.manifests.offline import REMARK, Finding, LintResult, RoleChange, kinds_in, lint, path_of, rule_of
+from moorage.runtime.manifests.offline import (
+    LATE_REFUSAL,
+    REMARK,
+    Finding,
+    LintResult,
+    RoleChange,
+    kinds_in,
+    lint,
+    path_of,
+    rule_of,
+)
 from moorage.schema.fielderror import FieldError
 
 _DATA_KINDS = ("Secret", "ConfigMap")
@@ -49,7 +59,7 @@ def _lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool, upgrad
     stored = _read_old(old, notes)
     result = lint_manifests(given, [item.object for item in stored])
 
-    findings = [finding for finding in result.findings if finding.rule != REMARK]
+    findings = [_with_severity(finding) for finding in result.findings if finding.rule != REMARK]
     notes += (_as_note(finding) for finding in result.findings if finding.rule == REMARK)
     findings += team_file_errors(given, paths, stored, old)
     if upgrade:
@@ -87,6 +97,10 @@ def _with_project_changes(
     notes = (*result.notes, *project_changes.repetition_notes(given))
     settings = tuple(project_changes.setting_changes(given, stored)) if is_listed else ()
     return result._replace(findings=tuple(findings), notes=notes, settings=settings)
+
+
+def _with_severity(finding: Finding) -> Finding:
+    return finding._replace(severity="error") if finding.rule == LATE_REFUSAL else finding
 
 
 def _as_note(finding: Finding) -> Note:
@@ -200,7 +214,8 @@ def _admit(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResul
         else:
             passed.append(item)
 
-    passed.sort(key=lambda item: item.kind != "ExternalKeystone")  # its settings decide what its backends may set
+    # An ExternalKeystone's settings decide what its backends may set, and either kind's what its projects may.
+    passed.sort(key=lambda item: (item.kind != "ExternalKeystone", item.kind == "KeystoneProject"))
     result = lint(passed, stored, admissions)
 
     order = {place: at for at, place in enumerate(dict.fromkeys((item.file, item.document) for item in given))}

@@ -8,12 +8,16 @@ from pydantic import ValidationError
 
 from moorage.core.invisible import has_invisible
 from moorage.core.meta import JsonObject, key_of, text_at
-from moorage.keystone.backend.settings.reference import keystone_id
+from moorage.core.spelling import did_you_mean
+from moorage.keystone.backend.settings.allowed_roles import AllowedRoles, is_cloud_wide
+from moorage.keystone.backend.settings.project_roles import declared_groups
+from moorage.keystone.backend.settings.reference import keystone_id, keystone_reference
 from moorage.keystone.types.project import KIND, MAX_NAME_LENGTH, KeystoneProject, Quotas, Spec
-from moorage.openstack.identity.administrators import CLOUD_WIDE_ROLES, RESERVED_PROJECTS
+from moorage.openstack.identity.administrators import RESERVED_PROJECTS
+from moorage.openstack.identity.names import folded
 from moorage.runtime.validation import validate_model, with_defaults
 from moorage.schema.fielderror import FieldError, duplicate, forbidden, invalid, required
-from moorage.schema.review import Admission, Review, Verdict
+from moorage.schema.review import Admission, Finding, LateRefusal, Remark, Review, Verdict
 
 from .edits import edit_warnings
 from .services.admission import check_quotas
@@ -35,6 +39,7 @@ def validate(review: Review) -> Verdict:
             *_check_unique(review),
             *_check_deletion(project.spec),
             *_check_groups(project.spec),
+            *_check_roles(project.spec, review),
             *check_quotas(project.spec.quotas or Quotas()),
             *_check_volume_types(project.spec),
             *_check_edit(review, project),
@@ -60,14 +65,14 @@ def _check_name(project: KeystoneProject) -> Iterator[FieldError]:
 
     if len(name) > MAX_NAME_LENGTH:
         yield required("spec.name", f"a project's name has at most {MAX_NAME_LENGTH} characters, so set a shorter one")
-    if name.lower() in RESERVED_PROJECTS:
+    if folded(name) in RESERVED_PROJECTS:
         yield invalid(path, name, "is the name of the administrator's or the services' project; choose another")
 
 
 def _place(project: JsonObject) -> list[str]:
-    """Identify the project that a resource declares. MySQL ignores the letter case of names."""
+    """Identify the project that a resource declares. MariaDB ignores the letter case and the accents of names."""
     name = text_at(project, "spec", "name") or text_at(project, "metadata", "name")
-    return [f"{keystone_id(project)}/{text_at(project, 'spec', 'domainName')}/{name}".casefold()]
+    return [folded(f"{keystone_id(project)}/{text_at(project, 'spec', 'domainName')}/{name}")]
 
 
 def _check_unique(review: Review) -> Iterator[FieldError]:
@@ -92,22 +97,39 @@ def _check_deletion(spec: Spec) -> Iterator[FieldError]:
 
 
 def _check_groups(spec: Spec) -> Iterator[FieldError]:
-    cloud_wide = {role.lower() for role in CLOUD_WIDE_ROLES}
     seen = set()
-
     for index, group in enumerate(spec.groups or ()):
-        path = f"spec.groups[{index}]"
-        yield from _check_text(f"{path}.name", group.name)
+        path = f"spec.groups[{index}].name"
+        yield from _check_text(path, group.name)
 
         if (group.backend_ref.name, group.name.casefold()) in seen:
-            yield duplicate(f"{path}.name", group.name, "merge the two entries")
+            yield duplicate(path, group.name, "merge the two entries")
         seen.add((group.backend_ref.name, group.name.casefold()))
 
+
+def _roles(project: JsonObject | None) -> Iterator[tuple[str, tuple[str, str, str]]]:
+    """Yield the path of each role, with the names of its backend, its group and itself."""
+    for index, group in enumerate(declared_groups(project) if project else ()):
         for position, role in enumerate(group.roles):
-            yield from _check_text(f"{path}.roles[{position}]", role)
-            if role.lower() in cloud_wide:
-                why = f"role {role} reaches beyond this project. Use manager or member, or a backend's spec.groups"
-                yield forbidden(f"{path}.roles[{position}]", why)
+            yield f"spec.groups[{index}].roles[{position}]", (group.backend_ref.name, group.name, role)
+
+
+def _check_roles(spec: Spec, review: Review) -> Iterator[Finding]:
+    allowed = AllowedRoles.of(review.parent)
+    stored = {entry for _, entry in _roles(review.old)}
+
+    for path, entry in _roles(review.object):
+        role = entry[-1]
+        if errors := [*_check_text(path, role)]:
+            yield from errors
+        elif is_cloud_wide(role):
+            why = f"role {role} reaches beyond this project. Use manager or member, or a backend's spec.groups"
+            yield forbidden(path, why)
+        elif not allowed.allows(role) and entry not in stored:
+            hint = did_you_mean(role, allowed.names)
+            why = f"role {role!r} is unknown; {hint}" if hint else allowed.refusal(role, spec.keystone_ref.label)
+            kind = Remark if review.parent is None else LateRefusal  # the Keystone may be in another folder
+            yield kind(f"{path}: {why}")
 
 
 def _check_volume_types(spec: Spec) -> Iterator[FieldError]:
@@ -115,4 +137,4 @@ def _check_volume_types(spec: Spec) -> Iterator[FieldError]:
         yield from _check_text(f"spec.volumeTypes[{index}]", name)
 
 
-ADMISSION: Final = Admission(KIND, default, validate, meets=_place)
+ADMISSION: Final = Admission(KIND, default, validate, parent=keystone_reference, meets=_place)

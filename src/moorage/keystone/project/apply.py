@@ -1,10 +1,11 @@
 """Apply a project's plan, and record the result or the failure in the state."""
 
+from contextlib import suppress
 from dataclasses import replace
 
-from moorage.core.outcome import Failed, Waiting
+from moorage.core.outcome import Failed
 from moorage.keystone.types.project import KIND
-from moorage.openstack.identity.errors import Conflict, IdentityError
+from moorage.openstack.identity.errors import IdentityError, NotFound
 from moorage.openstack.identity.projects import Project
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
@@ -12,10 +13,10 @@ from moorage.runtime.spec import Event
 from .cloud import Cloud
 from .decide_deletion import deletes_project
 from .lookup import INVENTORY, Inventory
+from .members import MemberRole
 from .services.apply import apply_to_service
-from .services.decide import POLL
 from .services.state import SetQuota, SetTypeAccess
-from .state import CreateProject, DeleteProject, Plan, ProjectState, UpdateProject
+from .state import CreateProject, DeleteProject, Plan, ProjectState, RevokeRole, UpdateProject
 
 
 async def apply(ctx: ReconcileContext, state: ProjectState, plan: Plan) -> ProjectState:
@@ -25,6 +26,9 @@ async def apply(ctx: ReconcileContext, state: ProjectState, plan: Plan) -> Proje
 
     if isinstance(plan, SetQuota | SetTypeAccess):
         return await apply_to_service(state, cloud, plan)
+
+    if isinstance(plan, RevokeRole):
+        return await _revoke(state, cloud, plan.role)
 
     try:
         match plan:
@@ -52,7 +56,7 @@ async def _create(state: ProjectState, cloud: Cloud, plan: CreateProject) -> Pro
     try:
         project = await cloud.identity.projects.create(plan.fields)
     except IdentityError:
-        _inventory(cloud).domains.pop(state.resource.spec.domain_name, None)  # the next attempt looks both names up
+        _inventory(cloud).domains.pop(state.resource.spec.domain_name, None)  # it may have another ID by now
         raise
 
     cloud.reads.forget(state.resource.key)
@@ -67,12 +71,7 @@ async def _create(state: ProjectState, cloud: Cloud, plan: CreateProject) -> Pro
 
 async def _update(state: ProjectState, cloud: Cloud, plan: UpdateProject) -> ProjectState:
     assert state.found is not None
-    try:
-        project = await cloud.identity.projects.update(state.found.id, plan.changes)
-    except Conflict:
-        why = f"{state.label} cannot be renamed, because another project is called {state.resource.project_name!r}"
-        return replace(state, failure=Waiting("NameTaken", f"{why}. Change spec.name", after=POLL))
-
+    project = await cloud.identity.projects.update(state.found.id, plan.changes)
     state = _with_project(state, cloud, project)
     if ignored := [name for name, value in plan.changes.items() if not _has(project, name, value)]:
         return replace(state, failure=Failed("WriteFailed", f"Keystone did not apply {', '.join(ignored)}"))
@@ -83,12 +82,24 @@ def _has(project: Project, name: str, value: object) -> bool:
     return set(project.tags) == set(value) if isinstance(value, list) else bool(getattr(project, name) == value)
 
 
+async def _revoke(state: ProjectState, cloud: Cloud, role: MemberRole) -> ProjectState:
+    assert state.found is not None
+    try:
+        with suppress(NotFound):
+            await cloud.identity.access.revoke(role.grant_on(state.found.id))
+    except IdentityError as error:
+        return replace(state, revocation_error=str(error))
+
+    state = replace(state, tracked=tuple(item for item in state.tracked if item.role != role))
+    return state.with_event("RoleRevoked", f"revoked {role}: it has left this file, and no backend has it")
+
+
 async def _delete(ctx: ReconcileContext, state: ProjectState, cloud: Cloud) -> ProjectState:
     """Read the resource again first, because its policy may have changed while the services were inspected."""
     assert state.found is not None
     obj = await ctx.refresh(KIND.resource, state.resource.key)
-    current = KIND.parse(obj) if obj else None
-    if current is None or current.metadata.uid != state.resource.metadata.uid or not deletes_project(current):
+    current = replace(state, resource=KIND.parse(obj)) if obj else None
+    if current is None or current.resource.metadata.uid != state.resource.metadata.uid or not deletes_project(current):
         retaining = state.resource.spec.model_copy(update={"deletion_policy": "Retain"})
         return replace(state, resource=state.resource.model_copy(update={"spec": retaining}))
 

@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from moorage.core import conditions
+from moorage.core.health import health_of
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of
 from moorage.core.pause import is_paused
 from moorage.keystone.backend.clients.keystone.deployed import usability
@@ -23,6 +24,7 @@ from .decide import decide
 from .indices import BY_KEYSTONE, INDICES
 from .lookup import INVENTORY
 from .observe import observe
+from .ownership import reclaimed_ids
 from .report import report
 from .state import Plan, ProjectState
 
@@ -32,8 +34,15 @@ def _keystone_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
     return old is None or new is None or _availability(old) != _availability(new)
 
 
-def _availability(keystone: JsonObject) -> tuple[bool, ...]:
-    return usability(keystone)[0], conditions.is_ready(keystone), is_terminating(keystone), is_paused(keystone)
+def _availability(keystone: JsonObject) -> tuple[object, ...]:
+    is_usable, _ = usability(keystone)
+    return (
+        is_usable,
+        conditions.is_ready(keystone),
+        is_terminating(keystone),
+        is_paused(keystone),
+        reclaimed_ids([keystone]),
+    )
 
 
 def _affected_by_backend(old: JsonObject | None, new: JsonObject | None, caches: Caches) -> Iterable[Key]:
@@ -41,12 +50,19 @@ def _affected_by_backend(old: JsonObject | None, new: JsonObject | None, caches:
     backend = new or old or {}
     before, after = (status_of(obj or {}).get("projects") or {} for obj in (old, new))
     is_leaving = new is not None and is_terminating(new)
-    names = {name for name in before | after if is_leaving or before.get(name) != after.get(name)}
+    concerns_all = is_leaving or health_of(old or {}).is_failing != health_of(new or {}).is_failing
+    names = {name for name in before | after if concerns_all or before.get(name) != after.get(name)}
     yield from (key_of(backend)._replace(name=name) for name in names)
 
-    if old is None or new is None or status_of(old).get("domainID") != status_of(new).get("domainID"):
+    if old is None or new is None or _binding(old) != _binding(new):
         projects = caches.list(KIND.resource, index=BY_KEYSTONE, value=keystone_id(backend))
         yield from (key_of(project) for project in projects if not conditions.is_ready(project))
+
+
+def _binding(backend: JsonObject) -> tuple[object, ...]:
+    """What a project that is not Ready may wait for: the domain, or an edit of `spec.groups`."""
+    status = status_of(backend)
+    return status.get("domainID"), status.get("observedGeneration"), reclaimed_ids([backend])
 
 
 def _forget_reads(ctx: ReconcileContext, project: JsonObject) -> None:

@@ -7,13 +7,16 @@ from typing import Final
 
 from moorage.core.outcome import Done, Failed, Outcome, Waiting
 from moorage.keystone.types.project import KeystoneProject
+from moorage.openstack.identity.names import folded
 from moorage.openstack.identity.projects import Project
 from moorage.runtime.rules import first_result
 from moorage.runtime.spec import Finalized
 
-from . import markers
-from .decide_deletion import deletion_step
-from .services.decide import POLL, declared_keys, joined, quota_step, type_step
+from .decide_deletion import NOT_DISABLED, deletion_step, why_children_block
+from .decide_roles import role_step
+from .markers import Retention, marked_tags, marker_of
+from .ownership import is_adopted, own_marker
+from .services.decide import POLL, declared_keys, quota_step, type_step
 from .state import CreateProject, Plan, ProjectState, UpdateProject
 
 type RuleResult = Plan | Outcome | None
@@ -27,7 +30,7 @@ def decide(state: ProjectState) -> Plan | Outcome | Finalized:
         return deletion_step(state)
 
     results = [
-        result for result in (project_step(state), *service_steps(state), role_step(state)) if result is not None
+        result for result in (project_step(state), role_step(state), *service_steps(state)) if result is not None
     ]
     outcomes = [result for result in results if isinstance(result, Outcome)]
     plan = next((result for result in results if not isinstance(result, Outcome)), None)
@@ -41,22 +44,32 @@ def _delay(outcome: Outcome) -> float:
     return 0.0 if isinstance(outcome, Failed) else HEALTHY_POLL
 
 
-def attribute_changes(resource: KeystoneProject, project: Project) -> dict[str, object]:
+def attribute_changes(state: ProjectState, project: Project) -> dict[str, object]:
     """Return the attributes to write, other than the name. Only a written `enabled`, or a restored file, enables."""
+    resource = state.resource
     spec = resource.spec
-    own_tag = markers.owner_tag(resource.key)
-    is_restored = markers.owner_tag_of(project) == own_tag and markers.was_enabled(project)
+    earlier = marker_of(project)
+    marker = own_marker(resource, state.claimant, earlier)
+    is_restored = earlier is not None and (earlier.owner, earlier.retention) == (marker.owner, Retention.ENABLED)
     enabled = (project.enabled or is_restored) if spec.enabled is None else spec.enabled
-    tags = markers.unmarked_tags(project) + (() if resource.is_adopted else (own_tag,))
 
     changes: dict[str, object] = {}
-    if enabled != project.enabled:
+    if enabled != project.enabled and not state.enabled_children:
         changes["enabled"] = enabled
     if spec.description not in (None, project.description):
         changes["description"] = spec.description
-    if set(tags) != set(project.tags):
-        changes["tags"] = list(tags)
+
+    tags = marked_tags(project, marker)
+    if set(tags) != set(project.tags) and not is_adopted(resource, project):
+        changes["tags"] = tags
     return changes
+
+
+def has_declared_name(resource: KeystoneProject, project: Project) -> bool:
+    """A resource's own name is in lower case, so it does not ask an adopted project to change its spelling."""
+    if resource.spec.name is None and is_adopted(resource, project):
+        return folded(project.name) == folded(resource.project_name)
+    return project.name == resource.project_name
 
 
 def keystone_responds(state: ProjectState) -> RuleResult:
@@ -82,26 +95,40 @@ def project_exists(state: ProjectState) -> RuleResult:
     if not state.domain_id:
         why = f"domain {spec.domain_name!r} does not exist. Correct spec.domainName, or declare its backend"
         return Waiting("DomainNotFound", why, after=POLL)
-    if resource.is_adopted:
+    if resource.status.adopted:
+        why = (
+            f"the adopted {state.label} (id {resource.status.project_id}) was deleted. To adopt or create another,"
+            " delete this resource, and apply it again"
+        )
+        return Waiting("ProjectNotFound", why, after=POLL)
+    if spec.mode == "Adopt":
         why = f"{state.label} does not exist, and an adopted project is never created. Correct spec.name"
         return Waiting("ProjectNotFound", why, after=POLL)
 
     fields = {"name": resource.project_name, "domain_id": state.domain_id, "enabled": spec.enabled is not False}
     description = {} if spec.description is None else {"description": spec.description}
-    return CreateProject(fields | description | {"tags": [markers.owner_tag(resource.key)]})
+    return CreateProject(fields | description | {"tags": own_marker(resource, state.claimant, None).tags})
 
 
 def attributes_are_current(state: ProjectState) -> RuleResult:
     assert state.found is not None
-    changes = attribute_changes(state.resource, state.found)
+    changes = attribute_changes(state, state.found)
     return UpdateProject(changes) if changes else None
 
 
 def name_is_current(state: ProjectState) -> RuleResult:
     """Rename in a request of its own, so that a name that is taken delays no suspension."""
     assert state.found is not None
-    name = state.resource.project_name
-    return None if state.found.name == name else UpdateProject({"name": name})
+    if has_declared_name(state.resource, state.found):
+        return None
+    if other := state.namesake:
+        why = f"{state.label} cannot be renamed, because project {other.name!r} (id {other.id}) has that name"
+        return Waiting("NameTaken", f"{why}. Change spec.name", after=POLL)
+    return UpdateProject({"name": state.resource.project_name})
+
+
+def suspension_is_possible(state: ProjectState) -> RuleResult:
+    return Waiting(NOT_DISABLED, why_children_block(state), after=POLL) if state.enabled_children else None
 
 
 def project_is_usable(state: ProjectState) -> RuleResult:
@@ -120,6 +147,7 @@ PROJECT_RULES: Final = (
     project_exists,
     attributes_are_current,
     name_is_current,
+    suspension_is_possible,
     project_is_usable,
 )
 
@@ -149,7 +177,3 @@ def service_steps(state: ProjectState) -> tuple[RuleResult, RuleResult]:
 
     waiting = RECORDING if state.found and uses_services(state.resource) else None
     return waiting, waiting
-
-
-def role_step(state: ProjectState) -> Waiting | None:
-    return joined(tuple(report.obstacle for report in state.roles if report.obstacle))

@@ -1,18 +1,74 @@
-"""The tags by which any installation can tell which resource created a project, and whether it still exists.
+"""The tags by which any installation can tell who created a project, and whether its resource still exists.
 
 They name the resource and not its UID, so that a restored file finds its project. An adopted project has none.
 """
 
-from typing import Final
+from collections.abc import Iterator
+from enum import StrEnum
+from itertools import batched
+from typing import Final, NamedTuple
 
 from moorage.core.digest import json_digest
 from moorage.core.meta import Key
 from moorage.openstack.identity.projects import Project
 
+UNKNOWN_INSTALLATION: Final = "unknown"
+"""Stands for the installation of a project whose tags name none, as release 0.9 left them."""
+MAX_BACKENDS: Final = 6
+TEAM_DIGEST_LENGTH: Final = 8
+
 _OWNER: Final = "moorage:project:"
-_WAS_ENABLED: Final = "moorage:retained:enabled"
-_WAS_DISABLED: Final = "moorage:retained:disabled"
+_INSTALLATION: Final = "moorage:installation:"
+_RETAINED: Final = "moorage:retained:"
+_TEAM: Final = "moorage:team:"
 _TAG_LIMIT: Final = 255
+_DIGESTS_PER_TAG: Final = 30
+
+
+class Retention(StrEnum):
+    """The state that a project had when its resource was deleted."""
+
+    ENABLED = "enabled"
+    DISABLED = "disabled"
+
+
+class Marker(NamedTuple):
+    """The content of the tags.
+
+    Args:
+        owner: the `owner_tag` of the resource.
+        backends: the UIDs of the installation's backends, without dashes. A successor reclaims them by these.
+        retention: None while the resource exists.
+        team: a digest of each role of each group, as of the resource's deletion.
+    """
+
+    owner: str
+    installation: str
+    backends: tuple[str, ...] = ()
+    retention: Retention | None = None
+    team: frozenset[str] = frozenset()
+
+    @property
+    def tags(self) -> list[str]:
+        tags = [self.owner, _INSTALLATION + ".".join((self.installation, *self.backends))]
+        if self.retention:
+            tags.append(_RETAINED + self.retention)
+        return tags + [_TEAM + "".join(batch) for batch in batched(sorted(self.team), _DIGESTS_PER_TAG, strict=False)]
+
+
+def marker_of(project: Project) -> Marker | None:
+    owner = owner_tag_of(project)
+    if not owner:
+        return None
+
+    installation, *backends = next(_values(project, _INSTALLATION), UNKNOWN_INSTALLATION).split(".")
+    retention = next((Retention(value) for value in _values(project, _RETAINED) if value in Retention), None)
+    digests = batched("".join(_values(project, _TEAM)), TEAM_DIGEST_LENGTH, strict=False)
+    return Marker(owner, installation, tuple(backends), retention, frozenset(map("".join, digests)))
+
+
+def _values(project: Project, prefix: str) -> Iterator[str]:
+    return (tag.removeprefix(prefix) for tag in project.tags if tag.startswith(prefix))
 
 
 def owner_tag(key: Key) -> str:
@@ -28,20 +84,7 @@ def owner_name(tag: str) -> str:
     return tag.removeprefix(_OWNER).replace(":", "/")
 
 
-def is_retained(project: Project) -> bool:
-    """Whether the project's resource was deleted."""
-    return _WAS_ENABLED in project.tags or _WAS_DISABLED in project.tags
-
-
-def was_enabled(project: Project) -> bool:
-    """Whether only the deletion of its resource has disabled the project."""
-    return _WAS_ENABLED in project.tags
-
-
-def unmarked_tags(project: Project) -> tuple[str, ...]:
-    return tuple(tag for tag in project.tags if not tag.startswith(_OWNER) and tag not in (_WAS_ENABLED, _WAS_DISABLED))
-
-
-def retained_tags(project: Project, key: Key) -> tuple[str, ...]:
-    is_restorable = project.enabled or was_enabled(project)
-    return (*unmarked_tags(project), owner_tag(key), _WAS_ENABLED if is_restorable else _WAS_DISABLED)
+def marked_tags(project: Project, marker: Marker) -> list[str]:
+    """Replace any earlier marker, and keep the project's other tags."""
+    others = (tag for tag in project.tags if not tag.startswith((_OWNER, _INSTALLATION, _RETAINED, _TEAM)))
+    return [*others, *marker.tags]

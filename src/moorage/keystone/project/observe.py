@@ -5,7 +5,9 @@ from datetime import timedelta
 from typing import Final
 
 from moorage.core import conditions
-from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of
+from moorage.core.edits import is_forced
+from moorage.core.health import health_of
+from moorage.core.meta import JsonObject, Key, is_terminating, status_of
 from moorage.core.outcome import Waiting
 from moorage.core.reconcile_request import is_unacknowledged
 from moorage.keystone.backend.clients.caches import shared_cache
@@ -16,17 +18,26 @@ from moorage.keystone.backend.settings.project_roles import (
     moved_entries,
     roles_for,
 )
-from moorage.keystone.backend.settings.reference import NO_KEYSTONE, keystone_id, keystone_key, keystone_type
+from moorage.keystone.backend.settings.reference import (
+    BY_KEYSTONE,
+    NO_KEYSTONE,
+    keystone_id,
+    keystone_key,
+    keystone_type,
+)
 from moorage.keystone.backend.settings.render_inputs import Fault
 from moorage.keystone.types.backend import KIND as BACKEND
-from moorage.keystone.types.project import KIND, PROJECT_READY
+from moorage.keystone.types.project import KIND, PROJECT_READY, KeystoneProject
 from moorage.openstack.identity.errors import IdentityError
 from moorage.runtime.context import ReconcileContext
 
 from .cloud import FRESH_FOR, SHARED_FOR, AllReads, Cloud, cloud_of
 from .decide import attribute_changes, is_recorded, uses_services
-from .decide_deletion import deletes_project, retention_changes
+from .decide_deletion import deletes_project, is_closed
+from .decide_roles import held_removal
 from .lookup import with_project
+from .members import Standing, tracked_roles
+from .ownership import Claimant, claimant_of
 from .services.contents import contents_of
 from .services.observe import read_services
 from .state import BACKEND_NOT_FOUND, ProjectState, RoleReport
@@ -43,43 +54,75 @@ async def observe(ctx: ReconcileContext, key: Key, *, reads_services: bool = Tru
         return None
 
     state = ProjectState(KIND.parse(obj), conditions.from_wire(status_of(obj).get("conditions")))
+    backends = _backends(ctx, state.resource, obj)
+    state = _with_roles(state, obj, backends)
+
     cloud = cloud_of(ctx, obj)
     if isinstance(cloud, Fault):
-        return _with_roles(ctx, replace(state, unknown=cloud._replace(pending=cloud.reason != NO_KEYSTONE)), obj)
+        return replace(state, unknown=cloud._replace(pending=cloud.reason != NO_KEYSTONE))
 
     is_new = state.resource.status.observed_generation != state.resource.metadata.generation
     is_edited = is_new or is_unacknowledged(obj)
     if is_edited:
         cloud.reads.forget(key)
 
+    state = replace(state, cloud=cloud, claimant=_claimant(ctx, state.resource, obj, backends))
     try:
         distrusts_list = is_edited and not ctx.is_command  # a command has only just read it
-        state = await with_project(replace(state, cloud=cloud), cloud, obj, is_edited=distrusts_list)
-        state = _with_roles(ctx, state, obj)
+        state = await with_project(state, cloud, obj, is_edited=distrusts_list)
+        state = await _without_ended_roles(state, cloud)
         return await _with_other_services(state, cloud, is_edited=is_edited) if reads_services else state
     except IdentityError as error:
         if cloud.identity.is_rejected:  # the Keystone's status keeps that across a restart
             ctx.enqueue(keystone_type(obj), keystone_key(obj))
-        return _with_roles(ctx, replace(state, unknown=Fault("IdentityAPIError", str(error), pending=True)), obj)
+        return replace(state, unknown=Fault("IdentityAPIError", str(error), pending=True))
 
 
-def _with_roles(ctx: ReconcileContext, state: ProjectState, obj: JsonObject) -> ProjectState:
-    reports = tuple(_role_report(ctx, state, obj, name) for name in backends_of(obj))
+def _backends(ctx: ReconcileContext, resource: KeystoneProject, obj: JsonObject) -> dict[str, JsonObject]:
+    """Return the backends of the project's Keystone that its file or its status names."""
+    names = {*backends_of(obj), *(group.backend_ref.name for group in resource.spec.groups or ())}
+    names.update(member.backend for member in resource.applied.members or ())
+
+    found = {name: ctx.cache.get(BACKEND.resource, resource.key._replace(name=name)) for name in sorted(names)}
+    return {name: backend for name, backend in found.items() if backend and keystone_id(backend) == keystone_id(obj)}
+
+
+def _claimant(
+    ctx: ReconcileContext, resource: KeystoneProject, obj: JsonObject, backends: dict[str, JsonObject]
+) -> Claimant:
+    keystone = ctx.cache.get(keystone_type(obj), keystone_key(obj))
+    assert keystone is not None, "the project has a cloud"
+
+    declared = {group.backend_ref.name for group in resource.spec.groups or ()}
+    used = [backend for name, backend in backends.items() if name in declared]
+    return claimant_of(
+        resource, keystone, used or ctx.cache.list(BACKEND.resource, index=BY_KEYSTONE, value=keystone_id(obj))
+    )
+
+
+def _with_roles(state: ProjectState, obj: JsonObject, backends: dict[str, JsonObject]) -> ProjectState:
+    resource = state.resource
+    reports = tuple(_role_report(resource, obj, name, backends.get(name)) for name in backends_of(obj))
 
     missing = {report.backend for report in reports if report.obstacle and report.obstacle.reason == BACKEND_NOT_FOUND}
     kept = {new: previous for new, previous in moved_entries(obj).items() if new.backend_ref.name in missing}
-    groups = tuple(kept.get(group, group) for group in state.resource.spec.groups or ())
-    return replace(state, roles=reports, groups=groups)
+    groups = tuple(kept.get(group, group) for group in resource.spec.groups or ())
+    state = replace(state, roles=reports, groups=groups, tracked=tracked_roles(resource, groups_of(obj), backends))
+
+    moved = state.roles_with(Standing.DECLARED_BY_BACKEND)
+    held = held_removal(moved)
+    if held and is_forced(resource.metadata.annotations, held.revision):
+        return replace(state, tracked=tuple(item for item in state.tracked if item not in moved))
+    return state
 
 
-def _role_report(ctx: ReconcileContext, state: ProjectState, project: JsonObject, name: str) -> RoleReport:
+def _role_report(resource: KeystoneProject, project: JsonObject, name: str, backend: JsonObject | None) -> RoleReport:
     entries = roles_for(project, name)
-    backend = ctx.cache.get(BACKEND.resource, key_of(project)._replace(name=name))
     has_entries = any(group.backend_ref.name == name for group in groups_of(project))
     is_move_target = has_entries and any(group.backend_ref.name == name for group in moved_entries(project))
 
-    if backend is None or is_terminating(backend) or keystone_id(backend) != keystone_id(project):
-        why = f"{state.resource.spec.keystone_ref.label} has no backend {name}; check spec.groups[].backendRef"
+    if backend is None or is_terminating(backend):
+        why = f"{resource.spec.keystone_ref.label} has no backend {name}; check spec.groups[].backendRef"
         if is_move_target:
             why += ". Until then, the old access remains"
         return RoleReport(name, Waiting(BACKEND_NOT_FOUND, why) if has_entries else None, has_entries)
@@ -87,9 +130,23 @@ def _role_report(ctx: ReconcileContext, state: ProjectState, project: JsonObject
         return RoleReport(name, None, has_entries)
 
     report = (status_of(backend).get("projects") or {}).get(entries.name, {})
+    obstacle = Waiting(report["reason"], report["message"]) if "reason" in report else None
     if is_move_target or report.get("revision") != entries.revision:
-        return RoleReport(name, Waiting(WAITING_FOR_BACKEND, f"backend {name} has yet to apply the roles"), has_entries)
-    return RoleReport(name, Waiting(report["reason"], report["message"]) if "reason" in report else None, has_entries)
+        obstacle = Waiting(WAITING_FOR_BACKEND, f"backend {name} has yet to apply the roles")
+
+    health = health_of(backend)
+    return RoleReport(name, obstacle, has_entries, health.reason if has_entries and health.is_failing else "")
+
+
+async def _without_ended_roles(state: ProjectState, cloud: Cloud) -> ProjectState:
+    """Forget the roles that have left the file and Keystone. A project that is gone or refused has none to end."""
+    if state.found is None or state.found.id != state.resource.status.project_id:
+        return replace(state, tracked=())
+
+    untracked = state.roles_with(Standing.UNTRACKED)
+    existing = await cloud.identity.access.grants_on(state.found.id) if untracked else frozenset()
+    ended = [item for item in untracked if item.role.grant_on(state.found.id) not in existing]
+    return replace(state, tracked=tuple(item for item in state.tracked if item not in ended))
 
 
 async def _with_other_services(state: ProjectState, cloud: Cloud, *, is_edited: bool) -> ProjectState:
@@ -100,13 +157,13 @@ async def _with_other_services(state: ProjectState, cloud: Cloud, *, is_edited: 
 
     if state.terminating:
         has_roles = any(report.obstacle for report in state.roles)
-        is_due = deletes_project(resource) and not has_roles and not retention_changes(state)
+        is_due = deletes_project(state) and not has_roles and is_closed(state)
         return replace(state, contents=await contents_of(cloud, resource, project.id)) if is_due else state
 
     # A write to Keystone goes first, because a service may hang. One that has failed does not hold up the services.
     stored = conditions.find(state.stored_conditions, PROJECT_READY)
     has_failed = stored is not None and not stored.is_true and not is_edited
-    awaits_write = bool(attribute_changes(resource, project)) and not has_failed
+    awaits_write = bool(attribute_changes(state, project)) and not has_failed
     if awaits_write or not is_recorded(state) or not uses_services(resource):
         return state
 

@@ -4,7 +4,10 @@ from moorage.core.meta import JsonObject, text_at, value_at
 
 
 def is_only_released(project: JsonObject) -> bool:
-    return text_at(project, "spec", "mode") == "Adopt" or bool(value_at(project, "status", "adopted"))
+    """A project that Moorage created stays created, whatever its mode says later."""
+    if text_at(project, "status", "projectID"):
+        return bool(value_at(project, "status", "adopted"))
+    return text_at(project, "spec", "mode") == "Adopt"
 
 
 def deletion_effect(project: JsonObject) -> str:

@@ -8,14 +8,22 @@ from moorage.core.conditions import Condition
 from moorage.core.health import Check, Result
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
-from moorage.keystone.backend.settings.project_roles import UNDECIDED, WAITING_FOR_BACKEND
+from moorage.keystone.backend.settings.project_roles import (
+    OTHER_INSTALLATION,
+    REQUEST_FAILED,
+    UNDECIDED,
+    WAITING_FOR_BACKEND,
+)
 from moorage.keystone.types.backend import READY, ROLES_READY
 from moorage.keystone.types.project import PROJECT_READY, QUOTAS_READY, VOLUME_TYPES_READY, Applied
 from moorage.runtime.clusters.placement import ABANDONED, UNAVAILABLE
 from moorage.runtime.spec import Event, Report
 
-from .decide import RECORDING, RuleResult, project_step, role_step, service_steps
-from .decide_deletion import DELETING, held_deletion
+from .decide import RECORDING, RuleResult, project_step, service_steps
+from .decide_deletion import DELETING, NOT_DISABLED, held_deletion
+from .decide_roles import STILL_DECLARED, held_removal, role_step
+from .markers import marker_of
+from .members import Standing, members_after
 from .services.decide import declared_keys, managed_keys, managed_types
 from .state import BACKEND_NOT_FOUND, ProjectState
 
@@ -30,15 +38,21 @@ _PROGRESS: Final = (
     "DomainNotFound",
 )
 """Reasons that occur while a whole folder is applied, and therefore emit no warning."""
+_WITHOUT_ACCESS: Final = (
+    BACKEND_NOT_FOUND, "GroupNotFound", "GroupAmbiguous", "GroupNotMapped", "RoleNotFound", "RoleRefused",
+    "TooManyAssignments",
+)  # fmt: skip
+"""Reasons why a declared group lacks its role until somebody acts."""
 
 REASONS: Final = {
     PROJECT_READY: (
         "ProjectProvisioned", "ProjectAdopted", *UNDECIDED, "DomainNotFound", "ProjectNotFound", "ProjectAlreadyExists",
-        "OwnedByAnotherResource", "ProjectProtected", "NameTaken", "ProjectDisabled", "WriteFailed",
+        "OwnedByAnotherResource", OTHER_INSTALLATION, "ProjectProtected", "NameTaken", NOT_DISABLED, "ProjectDisabled",
+        "WriteFailed",
     ),
     ROLES_READY: (
-        "RolesAssigned", _NO_PROJECT, BACKEND_NOT_FOUND, WAITING_FOR_BACKEND, "WaitingForProject", "GroupNotFound",
-        "GroupAmbiguous", "GroupNotMapped", "RoleNotFound", "RoleRefused", "TooManyAssignments",
+        "RolesAssigned", _NO_PROJECT, WAITING_FOR_BACKEND, "WaitingForProject", *_WITHOUT_ACCESS, REQUEST_FAILED,
+        STILL_DECLARED,
     ),
     QUOTAS_READY: (
         "QuotasApplied", *_OF_SERVICES, "QuotaKeyUnknown", "QuotaBelowUsage", "QuotaNotApplied",
@@ -59,7 +73,7 @@ _PROBLEMS: Final = tuple(
 )
 EVENTS: Final = (
     "ProjectCreated", "ProjectUpdated", "ProjectReplaced", "ProjectRetained", "ProjectDeleted", "ProjectAbandoned",
-    "QuotaChanged", "VolumeTypeGranted", "VolumeTypeRevoked", *_PROBLEMS, UNAVAILABLE, ABANDONED,
+    "RoleRevoked", "QuotaChanged", "VolumeTypeGranted", "VolumeTypeRevoked", *_PROBLEMS, UNAVAILABLE, ABANDONED,
 )  # fmt: skip
 """All event reasons, for the generated reference."""
 
@@ -71,12 +85,14 @@ def report(state: ProjectState, outcome: Outcome) -> Report:
     required = tuple(_conditions(state))
     ready = conditions.aggregate(required, [item.type for item in required])
     warnings = (Event("Warning", item.reason, item.message) for item in required if item.reason in _PROBLEMS)
-    return Report((*required, ready), _status(state), (*state.events, *warnings), checks=tuple(_checks(state)))
+    held = held_removal(state.roles_with(Standing.DECLARED_BY_BACKEND))
+    events = (*state.events, *warnings)
+    return Report((*required, ready), _status(state), events, checks=tuple(_checks(state)), held=held)
 
 
 def _conditions(state: ProjectState) -> Iterator[Condition]:
     resource = state.resource
-    how = ("ProjectAdopted", "is adopted") if resource.is_adopted else ("ProjectProvisioned", "exists")
+    how = ("ProjectAdopted", "is adopted") if state.is_adopted else ("ProjectProvisioned", "exists")
     suspension = ", and is suspended" if resource.spec.enabled is False else ""
     project = _condition(state, PROJECT_READY, project_step(state), how[0], f"{state.label} {how[1]}{suspension}")
     yield project
@@ -86,7 +102,7 @@ def _conditions(state: ProjectState) -> Iterator[Condition]:
     if state.found is None:
         blocker = Waiting(_NO_PROJECT, f"{PROJECT_READY}: {project.reason}", keep=project.is_true)
 
-    if _backends(state):
+    if _backends(state) or state.tracked:
         roles = role_step(state) if project.is_true else blocker or role_step(state)
         count = sum(len(group.roles) for group in resource.spec.groups or ())
         yield _condition(state, ROLES_READY, roles, "RolesAssigned", f"{count} role assignments are applied")
@@ -101,7 +117,10 @@ def _conditions(state: ProjectState) -> Iterator[Condition]:
 
 
 def _condition(state: ProjectState, type_: str, result: RuleResult, reason: str, message: str) -> Condition:
-    """A transient failure keeps what was found about the same generation, because it shows no loss."""
+    """A transient failure keeps what was found about the same generation, because it shows no loss.
+
+    A command's result is only about this run, so it keeps nothing that it could not check.
+    """
     if result is None:
         return conditions.true(type_, reason, message)
     if not isinstance(result, Waiting | Stalled | Failed):
@@ -109,7 +128,7 @@ def _condition(state: ProjectState, type_: str, result: RuleResult, reason: str,
 
     stored = conditions.find(state.stored_conditions, type_)
     is_current = stored is not None and not stored.predates(state.resource.metadata.generation)
-    is_transient = isinstance(result, Waiting) and result.keep
+    is_transient = isinstance(result, Waiting) and result.keep and (result is RECORDING or not state.is_command)
     if stored and is_current and is_transient and (stored.is_true or result is RECORDING):
         return stored
     return conditions.false(type_, result.reason, result.message)
@@ -124,15 +143,18 @@ def _status(state: ProjectState) -> JsonObject:
     applied = Applied(
         groups=state.groups or None,
         backends=tuple(_backends(state)) or None,
+        members=members_after(state.tracked) or None,
         quotas=tuple(sorted(managed_keys(resource, state.services))) or None,
         volume_types=tuple(sorted(managed_types(resource, state.services))) or None,
     )
 
     status: JsonObject = {"applied": applied.to_wire() or None}
     if state.found is not None:
-        return status | {"projectID": state.found.id, "adopted": resource.is_adopted or None}
+        marker = marker_of(state.found)
+        installation = marker.installation if marker else None
+        return status | {"projectID": state.found.id, "adopted": state.is_adopted or None, "installation": installation}
     if state.refusal is not None:
-        return {"applied": None, "projectID": None, "adopted": None}
+        return {"applied": None, "projectID": None, "adopted": None, "installation": None}
     return status if resource.status.project_id else {"applied": None}
 
 
@@ -149,13 +171,37 @@ def _checks(state: ProjectState) -> Iterator[Check]:
     else:
         yield Check("Project", Result.FAILED, "ProjectDisabled", "the project is disabled, so nobody can log in")
 
+    if state.found is not None:
+        yield _role_check(state)
+
     for name, step in zip(("Quotas", "VolumeTypes"), service_steps(state), strict=True):
         if isinstance(step, Waiting) and step.keep and step is not RECORDING:
             yield Check(name, Result.UNTESTABLE, step.reason, step.message)
+
+
+def _role_check(state: ProjectState) -> Check:
+    obstacles = [report.obstacle for report in state.roles if report.obstacle]
+    if missing := next((item for item in obstacles if item.reason in _WITHOUT_ACCESS), None):
+        return Check("Roles", Result.FAILED, missing.reason, missing.message)
+    if obstacles:
+        return Check("Roles", Result.UNTESTABLE, obstacles[0].reason, obstacles[0].message)
+
+    if failing := next((report for report in state.roles if report.login_fault), None):
+        why = f"backend {failing.backend} reports {failing.login_fault}, so its users may be unable to log in"
+        return Check("Roles", Result.UNTESTABLE, "BackendFailing", why)
+    if not any(group.roles for group in state.resource.spec.groups or ()):
+        return Check("Roles", Result.UNTESTABLE, "NoRoles", "spec.groups gives nobody a role")
+    return Check("Roles", Result.PASSED, "RolesAssigned", "its groups have their roles")
 
 
 def _deletion_report(state: ProjectState, outcome: Outcome) -> Report:
     message = "deletion is under way" if isinstance(outcome, Done) else outcome.message
     kept: Sequence[Condition] = [item for item in state.stored_conditions if item.type != READY]
     ready = conditions.false(READY, DELETING, message)
-    return Report((*kept, ready), events=state.events, checks=(), held=held_deletion(state))
+
+    # The members now stand for the file's last entries, so a role that was left to a backend is not found again.
+    applied = state.resource.applied.model_copy(
+        update={"groups": None, "members": members_after(state.tracked) or None}
+    )
+    status = {"applied": applied.to_wire() or None}
+    return Report((*kept, ready), status, state.events, checks=(), held=held_deletion(state))

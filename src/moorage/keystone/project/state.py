@@ -11,6 +11,8 @@ from moorage.keystone.types.project import KeystoneProject, ProjectGroup
 from moorage.openstack.identity.projects import Project
 from moorage.runtime.spec import Event
 
+from .members import MemberRole, Standing, TrackedRole
+from .ownership import Claimant, is_adopted
 from .services.state import Contents, Services, SetQuota, SetTypeAccess
 
 if TYPE_CHECKING:
@@ -20,11 +22,15 @@ BACKEND_NOT_FOUND: Final = "BackendNotFound"
 
 
 class RoleReport(NamedTuple):
-    """Why one backend has not put the project's entries into effect, or None if it has."""
+    """Why one backend has not put the project's entries into effect, or None if it has.
+
+    `login_fault` is the reason why the backend's own health is failing.
+    """
 
     backend: str
     obstacle: Waiting | None
     has_entries: bool
+    login_fault: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +48,12 @@ class DeleteProject:
     pass
 
 
-type Plan = CreateProject | UpdateProject | DeleteProject | SetQuota | SetTypeAccess
+@dataclass(frozen=True, slots=True)
+class RevokeRole:
+    role: MemberRole
+
+
+type Plan = CreateProject | UpdateProject | DeleteProject | RevokeRole | SetQuota | SetTypeAccess
 
 
 @dataclass(frozen=True)
@@ -53,6 +64,9 @@ class ProjectState:
         unknown: why Keystone was not asked, or did not respond.
         found: the project that this resource owns or may adopt.
         refusal: why the project with the declared name is not this resource's.
+        namesake: another project that has the declared name, so that this one cannot be renamed.
+        enabled_children: the names of the projects that keep this one from being disabled.
+        tracked: the roles that the file has given, and that may exist.
         groups: the entries to record. One that has moved to a missing backend keeps its previous form.
         services: None unless they were read, which waits until Keystone has the project as declared.
         contents: None unless the project is ready to be deleted.
@@ -66,7 +80,12 @@ class ProjectState:
     domain_id: str = ""
     found: Project | None = None
     refusal: Stalled | Waiting | None = None
+    claimant: Claimant = field(default_factory=Claimant)
+    namesake: Project | None = None
+    enabled_children: tuple[str, ...] = ()
     roles: tuple[RoleReport, ...] = ()
+    tracked: tuple[TrackedRole, ...] = ()
+    revocation_error: str = ""
     groups: tuple[ProjectGroup, ...] = ()
     services: Services | None = None
     contents: Contents | None = None
@@ -76,6 +95,17 @@ class ProjectState:
     @property
     def terminating(self) -> bool:
         return bool(self.resource.metadata.deletion_timestamp)
+
+    @property
+    def is_adopted(self) -> bool:
+        return is_adopted(self.resource, self.found)
+
+    @property
+    def is_command(self) -> bool:
+        return self.cloud is not None and self.cloud.ctx.is_command
+
+    def roles_with(self, standing: Standing) -> list[TrackedRole]:
+        return [item for item in self.tracked if item.standing is standing]
 
     @property
     def label(self) -> str:

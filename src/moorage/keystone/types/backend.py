@@ -316,6 +316,7 @@ class AppliedGrant(Model):
     project: str | None = field(None, doc="Name of the project.")
     project_id: str | None = field(None, alias="projectID", doc="Id of the project.")
     adopted: bool | None = field(None, doc="Whether the assignment existed before it was declared.")
+    consented: bool | None = field(None, doc="Whether it rests on the Keystone's spec.projects.allowedRoles.")
 
 
 class ExtraGrant(AppliedGrant):

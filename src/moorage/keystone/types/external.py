@@ -9,6 +9,7 @@ from moorage.schema.rule import Column, Rule
 from moorage.schema.status import HEALTH_COLUMN, HealthStatus, health_field, last_handled_field
 
 from .backend import GROUP, VERSION
+from .project_policy import ProjectPolicy
 from .service import MAX_SKIPPED, SkippedBackend
 
 FINALIZER: Final = f"{GROUP}/externalkeystone"
@@ -124,6 +125,7 @@ class Spec(Model):
         " moorage export --layout kolla-native. Moorage then only compares those objects, and manages domains, groups"
         " and roles. When unset, Moorage writes them itself.",
     )
+    projects: ProjectPolicy | None = field(None, doc="What this Keystone's KeystoneProjects may declare.")
 
 
 class Status(Model):

@@ -53,7 +53,8 @@ class ProjectGroup(Model):
         example="optics",
     )
     roles: tuple[str, ...] = field(
-        doc="Roles of the group's members, or [] for none. Cloud-wide roles, such as admin and service, are refused.",
+        doc="Roles of the group's members, or [] for none. A role that is not known to stay in a project must be in the"
+        " Keystone's spec.projects.allowedRoles.",
         max_items=MAX_ROLES,
         list_type="set",
         example=["member"],
@@ -101,8 +102,8 @@ class Spec(Model):
     description: str | None = field(None, doc="Description of the project; unmanaged when unset.", max_length=1024)
     mode: Literal["Manage", "Adopt"] = field(
         "Manage",
-        doc="Manage creates the project. Adopt takes over an existing one, which the deletion of this resource then"
-        " leaves enabled.",
+        doc="Manage creates the project. Adopt takes over an existing one. Unless Moorage created that, the deletion"
+        " of this resource leaves it enabled.",
     )
     enabled: bool | None = field(
         None,
@@ -126,6 +127,16 @@ class Spec(Model):
     )
 
 
+class Member(Model):
+    """A group that has roles on the project, as its backend has recorded them."""
+
+    backend: str = field(doc="Name of the backend.")
+    domain: str = field(doc="Name of the group's domain.")
+    name: str = field(doc="Name of the group.")
+    id: str = field(doc="Id of the group.")
+    roles: dict[str, str] = field(doc="The ID of each role, by its name.")
+
+
 class Applied(Model):
     """Settings that may be in effect. Each is recorded before it is written, and dropped once it is undone."""
 
@@ -133,6 +144,9 @@ class Applied(Model):
         None, doc="The groups at the last reconcile. They stay while the resource is paused.", list_type="atomic"
     )
     backends: tuple[str, ...] | None = field(None, doc="The backends that may have granted roles.", list_type="atomic")
+    members: tuple[Member, ...] | None = field(
+        None, doc="The roles that must end once they leave the file, even without their backend.", list_type="atomic"
+    )
     quotas: tuple[str, ...] | None = field(None, doc="The managed limits, as SERVICE.KEY.", list_type="atomic")
     volume_types: tuple[str, ...] | None = field(None, doc="The managed volume types.", list_type="atomic")
 
@@ -146,7 +160,8 @@ class Status(Model):
     held_change: HeldChangeStatus | None = held_change_field()
     observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")
     project_id: str | None = field(None, alias="projectID", doc="Id of the project that was created or adopted.")
-    adopted: bool | None = field(None, doc="Whether the project was adopted. It then stays so in mode Manage.")
+    adopted: bool | None = field(None, doc="Whether the project was adopted. An edit of spec.mode does not change it.")
+    installation: str | None = field(None, doc="The installation that the tags of a created project name.")
     applied: Applied | None = field(None, doc="The settings that a removal must undo.")
 
 
@@ -162,7 +177,8 @@ class KeystoneProject(Resource):
 
     @property
     def is_adopted(self) -> bool:
-        return self.spec.mode == "Adopt" or bool(self.status.adopted)
+        """Whether the recorded project was adopted or, until there is one, whether one is to be."""
+        return bool(self.status.adopted) if self.status.project_id else self.spec.mode == "Adopt"
 
     @property
     def applied(self) -> Applied:

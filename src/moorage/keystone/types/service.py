@@ -42,6 +42,8 @@ from moorage.schema.status import (
     rejections_field,
 )
 
+from .project_policy import ProjectPolicy
+
 GROUP: Final = "keystone.openstack.c5c3.io"
 VERSION: Final = "v1alpha1"
 PROFILE: Final = ServiceProfile(
@@ -164,6 +166,7 @@ class KeystoneSpec(Model):
     credential_keys: KeyRepository = field(KeyRepository(), doc="Keys that encrypt stored credentials.")
     bootstrap: Bootstrap = field(doc="The first administrator, region and endpoints.")
     federation: Federation | None = field(None, doc="Settings shared by federated backends.")
+    projects: ProjectPolicy | None = field(None, doc="What this Keystone's KeystoneProjects may declare.")
     gateway: Gateway | None = field(None, doc="An HTTPRoute for the API. Its host name is the default public endpoint.")
     network_policy: NetworkPolicy | None = field(None, doc="A NetworkPolicy for the pods.")
     autoscaling: Autoscaling | None = field(None, doc="A HorizontalPodAutoscaler for the API pods.")

@@ -13,6 +13,7 @@ from .administrators import with_implying_roles
 from .all_assignments import ASSIGNMENTS, may_be_too_long, merged, scope_queries
 from .directory import is_mapped_id
 from .errors import IdentityError, IncompleteList, NotFound
+from .names import folded
 from .requests import Caller, member, quoted
 
 _SCOPES_AT_ONCE: Final = 4
@@ -86,29 +87,43 @@ class Access:
         return str(member(response, "group", "id")["id"])
 
     async def roles(self, needed: Collection[str] = ()) -> dict[str, str]:
-        """Return the IDs of global roles by name. If Keystone truncates the list, look up the `needed` ones."""
+        """Return the IDs of global roles by name.
+
+        A `needed` name is looked up if Keystone truncates the list, or may take it for another spelling.
+        """
         try:
-            found = await self._caller.pages("/roles", "roles", {})
+            listed = await self._caller.pages("/roles", "roles", {})
         except IncompleteList:
             if not needed:
                 raise
-            found = [role for name in needed for role in await self._caller.pages("/roles", "roles", {"name": name})]
-        return _by_name(item for item in found if not item.get("domain_id"))
+            return {name: id for name in needed if (id := await self._role(name))}
+
+        found = _by_name(item for item in listed if not item.get("domain_id"))
+        spellings = set(map(folded, found))
+        others = [name for name in needed if name not in found and folded(name) in spellings]
+        return found | {name: id for name in others if (id := await self._role(name))}
+
+    async def _role(self, name: str) -> str:
+        found = await self._caller.pages("/roles", "roles", {"name": name})
+        return _named((item for item in found if not item.get("domain_id")), name)
+
+    async def inferences(self) -> list[JsonObject]:
+        return await self._caller.pages("/role_inferences", "role_inferences", {})
 
     async def roles_implying(self, *groups: Collection[str]) -> list[set[str]]:
         """For each group of role names, return the IDs of those roles and of the roles that imply one."""
         roles = await self.roles([name for names in groups for name in names])
-        inferences = await self._caller.pages("/role_inferences", "role_inferences", {})
+        inferences = await self.inferences()
 
         found = []
         for names in groups:
-            wanted = {name.lower() for name in names}
-            found.append(with_implying_roles((id for name, id in roles.items() if name.lower() in wanted), inferences))
+            wanted = set(map(folded, names))
+            found.append(with_implying_roles((id for name, id in roles.items() if folded(name) in wanted), inferences))
         return found
 
     async def domain_role(self, domain: str, name: str) -> str:
         """Return a domain-specific role's ID, or "" if it does not exist."""
-        return _by_name(await self._caller.pages("/roles", "roles", {"domain_id": domain, "name": name})).get(name, "")
+        return _named(await self._caller.pages("/roles", "roles", {"domain_id": domain, "name": name}), name)
 
     async def project(self, domain: str, name: str) -> str:
         """Return a project's ID, or "" if it does not exist."""
@@ -123,6 +138,9 @@ class Access:
     async def grants_of(self, group: str, *, bypass_cache: bool = False) -> frozenset[Grant]:
         found = await self._assignments({"group.id": group} | (_uncached() if bypass_cache else {}))
         return frozenset(grant for grant in map(grant_in, found) if grant)
+
+    async def grants_on(self, project: str) -> frozenset[Grant]:
+        return frozenset(filter(None, map(grant_in, await self._assignments({"scope.project.id": project}))))
 
     async def assignments_of_role(self, role: str) -> list[JsonObject]:
         return [item for item in await self._assignments({"role.id": role}) if item["role"]["id"] == role]

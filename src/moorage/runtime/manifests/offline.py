@@ -16,7 +16,7 @@ from moorage.core.spelling import did_you_mean
 from moorage.runtime.manifests.files import Manifest, Note
 from moorage.runtime.overrides import override_warnings
 from moorage.schema.fielderror import FieldError, invalid, required
-from moorage.schema.review import Admission, Remark, Review
+from moorage.schema.review import Admission, LateRefusal, Remark, Review
 from moorage.schema.structural import blocks_rules
 
 _OURS = re.compile(r"(^|\.)(c5c3\.io|moorage\.internal|pocketid\.internal)$")
@@ -26,6 +26,8 @@ _SIMILAR_GROUP = 0.88
 _PATH = re.compile(r"(?<![\w.])(?:spec|metadata)(?:\.[\w-]+|\[[^\]]*\])+|^spec(?=:)")
 REMARK = "Remark"
 """The rule of a finding that `lint` prints as a note."""
+LATE_REFUSAL = "Refused"
+"""The rule of a warning that `lint` prints as an error."""
 Placed = tuple[str, int, JsonObject]
 """File, document number and object."""
 
@@ -160,6 +162,8 @@ def path_of(warning: str) -> str:
 
 
 def rule_of(warning: str) -> str:
+    if isinstance(warning, LateRefusal):
+        return LATE_REFUSAL
     return REMARK if isinstance(warning, Remark) else "Warning"
 
 

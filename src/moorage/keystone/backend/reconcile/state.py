@@ -147,6 +147,11 @@ class BackendState(ABC):
     def has_read_roles(self) -> bool:
         """Whether `roles` shows what Keystone has."""
 
+    @property
+    def role_delay(self) -> str:
+        """Why no role is changed now, if the conditions may not show it."""
+        return ""
+
     def group_obstacle(self, assignment: Assignment) -> Obstacle | None:  # noqa: ARG002
         """Explain why Keystone has no usable group for a project's entry. A backend that creates groups has one."""
         return None

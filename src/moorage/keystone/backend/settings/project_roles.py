@@ -25,8 +25,10 @@ BY_BACKEND: Final = "project-by-backend"
 """Index of projects by `backend_id`, for each backend that they name or that may still have their roles."""
 
 WAITING_FOR_BACKEND: Final = "WaitingForBackend"
+REQUEST_FAILED: Final = "RequestFailed"
 UNDECIDED: Final = (NO_KEYSTONE, API_NOT_READY, NO_CREDENTIAL, "IdentityAPIError")
 """The reasons of ProjectReady that say nothing about the project."""
+OTHER_INSTALLATION: Final = "OwnedByAnotherInstallation"
 
 _GROUPS: Final = TypeAdapter(tuple[ProjectGroup, ...])
 
@@ -62,10 +64,10 @@ def groups_of(project: JsonObject) -> tuple[ProjectGroup, ...]:
     if is_terminating(project):
         return ()
 
-    return (*_declared_groups(project), *moved_entries(project).values())
+    return (*declared_groups(project), *moved_entries(project).values())
 
 
-def _declared_groups(project: JsonObject) -> tuple[ProjectGroup, ...]:
+def declared_groups(project: JsonObject) -> tuple[ProjectGroup, ...]:
     try:
         return _GROUPS.validate_python(value_at(project, "spec", "groups") or ())
     except ValidationError:
@@ -82,7 +84,7 @@ def moved_entries(project: JsonObject) -> dict[ProjectGroup, ProjectGroup]:
     The new name may be a typo. So the previous entry counts until the project's controller has found that backend,
     and has recorded the new entry.
     """
-    declared = {(group.backend_ref.name, group.name): group for group in _declared_groups(project)}
+    declared = {(group.backend_ref.name, group.name): group for group in declared_groups(project)}
     applied = {(group.backend_ref.name, group.name): group for group in _applied_groups(project)}
     added = [group for key, group in declared.items() if key not in applied]
     removed = {group.name: group for key, group in applied.items() if key not in declared}
@@ -111,9 +113,9 @@ def roles_for(project: JsonObject, backend: str) -> ProjectRoles:
 
 
 def _is_undecided(project: JsonObject) -> bool:
-    """Whether the project may yet be adopted. Roles that move here from a backend's `spec.groups` stay meanwhile."""
+    """Whether the project may yet be adopted or reclaimed. The declared roles that exist stay meanwhile."""
     ready = conditions.find(conditions.from_wire(status_of(project).get("conditions")), PROJECT_READY)
-    return ready is None or ready.reason in UNDECIDED
+    return ready is None or ready.reason in (*UNDECIDED, OTHER_INSTALLATION)
 
 
 def groups_in_use(backend: KeystoneIdentityBackend) -> list[str]:

@@ -31,6 +31,12 @@ def keystone_key(backend: JsonObject) -> Key:
     return Key(backend["metadata"].get("namespace", ""), text_at(backend, "spec", "keystoneRef", "name"))
 
 
+def keystone_reference(backend: JsonObject) -> tuple[ResourceType, str] | None:
+    """Return the type and name of the Keystone for admission, whose input may be unvalidated."""
+    name = text_at(backend, "spec", "keystoneRef", "name")
+    return (keystone_type(backend), name) if name else None
+
+
 def keystone_id(backend: JsonObject) -> str:
     """The index value that all backends of one Keystone share."""
     key = keystone_key(backend)

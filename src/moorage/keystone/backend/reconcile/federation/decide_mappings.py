@@ -7,6 +7,7 @@ from moorage.core.outcome import Stalled, Waiting
 from moorage.keystone.backend.reconcile.role_state import RolePlan
 from moorage.keystone.backend.reconcile.roles.decide import (
     names_are_resolved,
+    requests_for_projects_worked,
     roles_are_granted,
     undeclared_roles_are_revoked,
 )
@@ -150,4 +151,5 @@ MAPPING_RULES: Final[Rules[FederationState]] = (
     no_rule_is_held,
     schema_is_current,
     no_undeclared_role_remains,
+    requests_for_projects_worked,
 )

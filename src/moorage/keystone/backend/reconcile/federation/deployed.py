@@ -10,6 +10,7 @@ from moorage.keystone.backend.reconcile.adoption import release
 from moorage.keystone.backend.reconcile.lifecycle import decide_deletion as deletion
 from moorage.keystone.backend.reconcile.roles.decide import (
     names_are_resolved,
+    requests_for_projects_worked,
     roles_are_granted,
     undeclared_roles_are_revoked,
 )
@@ -129,6 +130,7 @@ MAPPING_RULES: Final[Rules[FederationState]] = (
     names_are_resolved,
     mappings.schema_is_current,
     no_undeclared_role_remains,
+    requests_for_projects_worked,
 )
 
 DELETION_RULES: Final[Rules[FederationState]] = (

@@ -10,6 +10,7 @@ from dataclasses import replace
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend.reconcile.roles.comparison import with_other_roles
+from moorage.keystone.backend.reconcile.roles.demotions import with_demotions
 from moorage.keystone.backend.reconcile.roles.lookup import observe_roles
 from moorage.keystone.backend.settings import markers
 from moorage.keystone.backend.settings.adoption import may_adopt
@@ -23,6 +24,7 @@ from moorage.keystone.backend.settings.federation.objects import FederationObjec
 from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.federation_models import IdentityProvider, MappingRules, Protocol
+from moorage.openstack.identity.names import folded
 from moorage.runtime.context import ReconcileContext
 
 from .mapping_gate import references_to_test, with_working_rules
@@ -64,6 +66,7 @@ async def with_objects(ctx: ReconcileContext, state: FederationState, identity: 
     roles = await observe_roles(ctx, state, identity, state.requested_assignments, groups)
     taken_by = await _recheck_remote_id(state, desired, identity)
     state = replace(state, objects=replace(found, taken_by=taken_by), roles=roles)
+    state = await with_demotions(ctx, state, identity)
     return await with_other_roles(ctx, state, identity, is_resolved=True)
 
 
@@ -162,11 +165,11 @@ async def _groups(state: FederationState, desired: DesiredObjects, identity: Ide
 
 
 async def _in_other_case(state: FederationState, identity: Identity, name: str, found: Mapping[str, str]) -> str:
-    """Return the ID of the group whose name differs from `name` only in letter case and that counts as the same, or "".
+    """Return the ID of a group that has this name in another spelling, or "".
 
     Only Keystone knows whether its database takes another spelling for the same group.
     """
-    same = [id for other, id in found.items() if other.lower() == name.lower()]
+    same = [id for other, id in found.items() if folded(other) == folded(name)]
     for record in applied_of(state.in_effect).groups:
         if record.name == name and record.id and record.id in same:
             return record.id

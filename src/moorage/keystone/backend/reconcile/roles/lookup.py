@@ -8,19 +8,19 @@ from typing import Final
 
 from moorage.core.reconcile_request import RECONCILE_AT
 from moorage.keystone.backend.clients.caches import shared_cache
-from moorage.keystone.backend.reconcile.role_state import Obstacle, Roles
+from moorage.keystone.backend.reconcile.role_state import ROLE_REFUSED, Obstacle, Roles
 from moorage.keystone.backend.reconcile.state import BackendState
 from moorage.keystone.backend.settings.assignments import Assignment, Project
 from moorage.openstack.identity.access import SYSTEM, Grant, Scope
 from moorage.openstack.identity.administrators import CLOUD_WIDE_ROLES
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import IncompleteList
+from moorage.openstack.identity.names import folded
 from moorage.runtime.context import ReconcileContext
 
+from .capacity import beyond_capacity
 from .grants import GrantReader
 from .record import assigned
-
-ROLE_REFUSED: Final = "RoleRefused"
 
 NAME_TTL: Final = timedelta(minutes=5)
 """Lifetime of cached role and project IDs. Missing names are not cached."""
@@ -58,6 +58,9 @@ async def observe_roles(
             grants = await shared_cache(ctx, GrantReader).read(state, identity, checked.resolved.values())
         roles = checked
 
+    absent = {item: why for item, why in roles.keep_only.items() if roles.resolved[item] not in grants}
+    roles = roles.refusing(absent)
+    roles = roles.refusing(beyond_capacity(state.in_effect, roles.resolved))
     return replace(roles, grants=grants, renamed=await _renamed(state, identity, roles))
 
 
@@ -82,13 +85,29 @@ async def _renamed(state: BackendState, identity: Identity, roles: Roles) -> dic
     return renamed
 
 
-def _obstacle(assignment: Assignment, role: str | None, project: str, cloud_wide: Collection[str]) -> Obstacle | None:
-    """Check a KeystoneProject's entry, given the IDs that its names lead to."""
+def _role_obstacle(assignment: Assignment, role: str | None, cloud_wide: Collection[str]) -> Obstacle | None:
+    """Check a KeystoneProject's entry, given the ID of its role."""
     if not role:
         return Obstacle("RoleNotFound", f"Keystone has no role {assignment.role!r}. Correct the name, or create it")
     if role in cloud_wide:
         why = f"role {assignment.role!r} is or implies a role that reaches beyond the project, such as admin"
         return Obstacle(ROLE_REFUSED, f"{why}. Only a backend's spec.groups can give it")
+    return None
+
+
+def _grant_obstacle(
+    state: BackendState, assignment: Assignment, roles: Mapping[str, str], project: str
+) -> Obstacle | None:
+    """Explain why a KeystoneProject's entry is not granted, although an existing assignment stays.
+
+    `project` is the ID that its project's declared name leads to.
+    """
+    allowed = state.projects.allowed
+    role = roles[assignment.role]
+
+    # A case-sensitive database may have another role under an allowed spelling.
+    if not any(roles.get(name, role) == role for name in allowed.spellings_of(assignment.role)):
+        return Obstacle(ROLE_REFUSED, allowed.refusal(assignment.role, state.in_effect.spec.keystone_ref.label))
     if project != assignment.project_id:
         return Obstacle("WaitingForProject", "no role is granted until the project has its declared name")
     return None
@@ -123,6 +142,7 @@ class NameCache:
         found: dict[Assignment, Grant] = {}
         missing: dict[Project | str, None] = {}
         obstacles: dict[Assignment, Obstacle] = {}
+        keep_only: dict[Assignment, Obstacle] = {}
         cloud_wide = await self._cloud_wide(identity, now) if any(item.source for item in assignments) else {}
         for item in assignments:
             role = role_ids.get((item.role_domain, item.role))
@@ -130,9 +150,13 @@ class NameCache:
             if item.project:
                 scope = Scope("project", projects.get(item.project, ""), item.inherited)
 
-            if item.source and (obstacle := _obstacle(item, role, scope.id, cloud_wide)):
+            if item.source and (obstacle := _role_obstacle(item, role, cloud_wide)):
                 obstacles[item] = obstacle
                 continue
+
+            if item.source and (obstacle := _grant_obstacle(state, item, roles, scope.id)):
+                keep_only[item] = obstacle
+                scope = Scope("project", item.project_id)
 
             if not role:
                 missing[f"role {item.role!r}" + (f" of domain {item.role_domain!r}" if item.role_domain else "")] = None
@@ -141,7 +165,9 @@ class NameCache:
             if role and scope.id:
                 found[item] = Grant("", role, scope)
         refused = frozenset(item for item, obstacle in obstacles.items() if obstacle.reason == ROLE_REFUSED)
-        return Roles(resolved=found, missing=tuple(missing), obstacles=obstacles, cloud_wide=refused)
+        return Roles(
+            resolved=found, missing=tuple(missing), obstacles=obstacles, cloud_wide=refused, keep_only=keep_only
+        )
 
     def expire(self, url: str, now: datetime) -> None:
         roles = self._entries.get((url, "roles"))
@@ -199,7 +225,10 @@ class NameCache:
         if len(unknown) > MAX_PROJECT_LOOKUPS:
             with suppress(IncompleteList):  # each name is then looked up
                 kept = {**kept, **await identity.access.projects(domain)}
-                unknown = sorted(names - kept.keys())[:MAX_PROJECT_LOOKUPS]
+                spelt_otherwise = set(map(folded, kept))
+                unlisted = sorted(names - kept.keys())
+                unknown = [name for name in unlisted if folded(name) in spelt_otherwise]
+                unknown += [name for name in unlisted if name not in unknown][:MAX_PROJECT_LOOKUPS]
         for name in unknown:
             if id := await identity.access.project(domain, name):
                 kept = {**kept, name: id}

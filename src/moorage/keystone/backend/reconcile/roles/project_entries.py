@@ -4,20 +4,25 @@ from collections.abc import Callable, Iterator
 from typing import Final
 
 from moorage.core.meta import JsonObject, key_of
-from moorage.keystone.backend.reconcile.role_state import Obstacle, Projects
+from moorage.keystone.backend.reconcile.role_state import GROUP_NOT_FOUND, ROLE_REFUSED, Obstacle, Projects
 from moorage.keystone.backend.reconcile.state import BackendState
-from moorage.keystone.backend.settings.assignments import Assignment, assignments_of, group_names
-from moorage.keystone.backend.settings.project_roles import BY_BACKEND, ProjectRoles, backend_id, roles_for
+from moorage.keystone.backend.settings.allowed_roles import AllowedRoles
+from moorage.keystone.backend.settings.assignments import Assignment, group_names
+from moorage.keystone.backend.settings.project_roles import (
+    BY_BACKEND,
+    WAITING_FOR_BACKEND,
+    ProjectRoles,
+    backend_id,
+    roles_for,
+)
+from moorage.keystone.backend.settings.reference import keystone_key, keystone_type
 from moorage.keystone.mapping.references import references_in
 from moorage.keystone.mapping.rules import keystone_rules
-from moorage.keystone.types.backend import KeystoneIdentityBackend
+from moorage.keystone.types.backend import KeystoneIdentityBackend, ProjectRolesStatus
 from moorage.keystone.types.project import KIND as PROJECT
 from moorage.runtime.spec import Caches
 
 from .record import recorded_groups
-
-MAX_ASSIGNMENTS: Final = 3000
-"""A backend's status records each assignment, and must fit into etcd."""
 
 _MAX_LOCAL_GROUP_NAME: Final = 64
 """The width of the column in Keystone's database."""
@@ -34,8 +39,26 @@ def projects_of(cache: Caches, obj: JsonObject, backend: KeystoneIdentityBackend
 
     why_unusable = group_check(backend)
     refused = {item: obstacle for item in bound if (obstacle := why_unusable(item.group))}
-    refused |= _beyond_capacity(backend, [item for item in bound if item not in refused])
-    return Projects(entries, refused, tuple(item for item in bound if item not in refused))
+
+    allowed = AllowedRoles.of(cache.get(keystone_type(obj), keystone_key(obj)))
+    withdrawn = _withdrawn(backend, bound, allowed)
+    label = backend.spec.keystone_ref.label
+    refused |= {item: Obstacle(ROLE_REFUSED, allowed.refusal(item.role, label)) for item in withdrawn}
+
+    return Projects(entries, refused, tuple(item for item in bound if item not in refused), withdrawn, allowed)
+
+
+def _withdrawn(
+    backend: KeystoneIdentityBackend, declared: list[Assignment], allowed: AllowedRoles
+) -> frozenset[Assignment]:
+    """Return the entries that were granted with the owner's consent, and have lost it."""
+    unconsented = {
+        (group.name.casefold(), grant.role, grant.project_id)
+        for group in recorded_groups(backend)
+        for grant in group.grants
+        if grant.consented and not allowed.allows(grant.role)
+    }
+    return frozenset(item for item in declared if unconsented and item.alias in unconsented)
 
 
 def edited_projects(state: BackendState) -> list[ProjectRoles]:
@@ -43,6 +66,17 @@ def edited_projects(state: BackendState) -> list[ProjectRoles]:
     reports = state.in_effect.status.projects or {}
     bound = (project for project in state.projects.entries if project.project_id)
     return [item for item in bound if item.name not in reports or reports[item.name].revision != item.revision]
+
+
+def unreported_projects(state: BackendState) -> list[ProjectRoles]:
+    """Return the projects whose current entries have no verdict yet."""
+    return [project for project in state.projects.entries if project.project_id and not stored_verdict(state, project)]
+
+
+def stored_verdict(state: BackendState, project: ProjectRoles) -> ProjectRolesStatus | None:
+    stored = (state.in_effect.status.projects or {}).get(project.name)
+    is_verdict = stored is not None and stored.revision == project.revision and stored.reason != WAITING_FOR_BACKEND
+    return stored if is_verdict else None
 
 
 def edited_groups(state: BackendState) -> set[str]:
@@ -54,7 +88,7 @@ def group_check(backend: KeystoneIdentityBackend) -> Callable[[str], Obstacle | 
     spec = backend.spec
     label = f"backend {backend.metadata.name}"
     if spec.ldap is not None:
-        no_tree = Obstacle("GroupNotFound", f"{label} finds no groups until it declares spec.ldap.groups")
+        no_tree = Obstacle(GROUP_NOT_FOUND, f"{label} finds no groups until it declares spec.ldap.groups")
         return lambda _name: None if spec.ldap and spec.ldap.groups else no_tree
 
     mapped = {*group_names(spec), *mapped_names(backend)}
@@ -68,7 +102,7 @@ def group_check(backend: KeystoneIdentityBackend) -> Callable[[str], Obstacle | 
             return Obstacle("GroupNotMapped", why)
         if len(name) > _MAX_LOCAL_GROUP_NAME:
             why = f"Keystone cannot create group {name!r}, whose name has over {_MAX_LOCAL_GROUP_NAME} characters"
-            return Obstacle("GroupNotFound", why)
+            return Obstacle(GROUP_NOT_FOUND, why)
         return None
 
     return check
@@ -96,24 +130,3 @@ def _maps_any_name(backend: KeystoneIdentityBackend) -> bool:
         if not has_list and any("{" in target for target in targets):
             return True
     return False
-
-
-def _beyond_capacity(backend: KeystoneIdentityBackend, declared: list[Assignment]) -> dict[Assignment, Obstacle]:
-    """Refuse the new entries that do not fit. The recorded ones stay, so that no project displaces another."""
-    remaining_capacity = MAX_ASSIGNMENTS - len(assignments_of(backend.spec))
-    if len(declared) <= remaining_capacity:
-        return {}
-
-    recorded = {
-        (group.name.casefold(), grant.role, grant.project_id)
-        for group in recorded_groups(backend)
-        for grant in group.grants
-    }
-    new = [item for item in declared if item.alias not in recorded]
-    capacity_for_new = max(remaining_capacity - (len(declared) - len(new)), 0)
-
-    why = (
-        f"backend {backend.metadata.name} has reached its limit of {MAX_ASSIGNMENTS} role assignments."
-        " Leave out implied roles, or unused entries"
-    )
-    return dict.fromkeys(new[capacity_for_new:], Obstacle("TooManyAssignments", why))

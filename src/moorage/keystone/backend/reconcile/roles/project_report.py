@@ -8,10 +8,11 @@ from moorage.core.meta import JsonObject
 from moorage.keystone.backend.reconcile.role_state import Entry, Obstacle
 from moorage.keystone.backend.reconcile.state import BackendState
 from moorage.keystone.backend.settings.assignments import Assignment
-from moorage.keystone.backend.settings.project_roles import WAITING_FOR_BACKEND, ProjectRoles
+from moorage.keystone.backend.settings.project_roles import REQUEST_FAILED, WAITING_FOR_BACKEND, ProjectRoles
 from moorage.keystone.types.backend import ProjectRolesStatus
 
-from .record import undeclared
+from .project_entries import stored_verdict
+from .record import grant_of, undeclared
 from .typos import held_removals, text_of
 
 
@@ -37,11 +38,12 @@ def _report(
     state: BackendState, project: ProjectRoles, removed: Sequence[Entry], held: Mapping[Assignment, Entry], delay: str
 ) -> ProjectRolesStatus:
     stored = (state.in_effect.status.projects or {}).get(project.name)
-    is_verdict = stored is not None and stored.revision == project.revision and stored.reason != WAITING_FOR_BACKEND
-    if stored and is_verdict and project.assignments and not removed and not state.has_read_roles:
-        return stored  # a failed lookup does not mean that anything was lost
+    verdict = stored_verdict(state, project)
+    is_refused = any(item in state.projects.withdrawn for item in project.assignments)
+    if verdict and project.assignments and not (removed or is_refused or state.has_read_roles):
+        return verdict  # a failed lookup does not mean that anything was lost
 
-    pending = [item for item in project.assignments if state.roles.resolved.get(item) not in state.roles.grants]
+    pending = [item for item in project.assignments if not _is_in_effect(state, item)]
     obstacles = {item: obstacle for item in pending if (obstacle := _obstacle(state, item))}
     kept = {item: held[item] for item in pending if item in held}
 
@@ -56,9 +58,11 @@ def _report(
         old = join_limited([*dict.fromkeys(kept.values())], 3)
         messages.insert(1, f"Until you correct or remove the entry, the old access remains: {old}")
     if remaining := [entry for entry in removed if entry not in kept.values()]:
-        messages.insert(0, f"backend {state.name} has yet to revoke {join_limited(remaining, 3)}{_cause(delay)}")
+        errors = filter(None, (state.roles.failed.get(grant_of(state, entry)) for entry in remaining))
+        cause = _cause(next(errors, state.role_delay), delay)
+        messages.insert(0, f"backend {state.name} has yet to revoke {join_limited(remaining, 3)}{cause}")
     if pending and not messages:
-        messages.append(f"backend {state.name} has yet to grant the roles{_cause(delay)}")
+        messages.append(f"backend {state.name} has yet to grant the roles{_cause(state.role_delay, delay)}")
 
     if not messages:
         return ProjectRolesStatus(revision=project.revision)
@@ -66,11 +70,23 @@ def _report(
     return ProjectRolesStatus(revision=project.revision, reason=reason, message=message, unresolved=unresolved or None)
 
 
+def _is_in_effect(state: BackendState, assignment: Assignment) -> bool:
+    if assignment in state.projects.refused:
+        return False
+    return assignment in state.roles.confirmed or state.roles.resolved.get(assignment) in state.roles.grants
+
+
 def _obstacle(state: BackendState, assignment: Assignment) -> Obstacle | None:
     if obstacle := state.projects.refused.get(assignment) or state.roles.obstacles.get(assignment):
         return obstacle
+
+    grant = state.roles.resolved.get(assignment)
+    if grant is not None and grant in state.roles.failed:
+        return Obstacle(REQUEST_FAILED, f"Keystone fails to grant {assignment}: {state.roles.failed[grant]}")
     return state.group_obstacle(assignment)
 
 
-def _cause(delay: str) -> str:
+def _cause(error: str, delay: str) -> str:
+    if error:
+        return f": {error}"
     return f", because it reports {delay}" if delay else ""
