@@ -23,14 +23,16 @@ def teams(tmp_path):
         *_, backend = yaml.safe_load_all(declared.read_text())
         declared.unlink()
 
-        ldap = {"url": backend["spec"]["ldap"]["url"], "user": CORP_READER, "password": CORP_PASSWORD, "suffix": CORP}
+        password = CORP_PASSWORD.replace("$", "$$")  # Keystone substitutes variables
+        ldap = {"url": backend["spec"]["ldap"]["url"], "user": CORP_READER, "password": password, "suffix": CORP}
         ldap |= {"user_tree_dn": f"ou=people,{CORP}", "user_id_attribute": "uid", "user_name_attribute": "uid"}
         ldap |= {"group_tree_dn": f"ou=groups,{CORP}", "group_name_attribute": "cn"}
         domain = running.create("domain", name="corp")
         config = {"identity": {"driver": "ldap"}, "ldap": ldap}
         running.cloud.admin("PUT", f"/domains/{domain}/config", {"config": config})
 
-        role = f"groups/{running.find('group', GROUP, domain_id=domain)['id']}/roles/{running.find('role', 'member')['id']}"
+        group = running.find("group", GROUP, domain_id=domain)["id"]
+        role = f"groups/{group}/roles/{running.find('role', 'member')['id']}"
         for name in ("web", "shop"):
             running.cloud.admin("PUT", f"/projects/{running.create('project', name=name, domain_id=domain)}/{role}")
         yield running

@@ -223,6 +223,15 @@ async def test_role_stays_in_a_backend_that_cannot_lose_it_safely(cloud, tmp_pat
     await check("a kustomization")
 
 
+async def test_role_on_a_project_with_a_similar_name_stays_in_the_backend(cloud):
+    cloud.add("Optics")
+    await declare_in_backend(cloud, {"role": "member", "project": {"name": "Optics"}})
+
+    assert (await cloud.run()).keys() == {"optics"}
+    assert cloud.lines("spelled differently")
+    await cloud.check_nothing_would_change()
+
+
 async def test_operators_backend_keeps_the_role_until_the_next_import(cloud):
     file = await declare_in_backend(cloud)
     text = file.read_text()

@@ -1,6 +1,6 @@
 """Build the files of `keystone audit --out`. A backend that admission refuses is left out, with the reason."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -8,7 +8,6 @@ from moorage.app.export.current.deployment import Deployment
 from moorage.app.export.current.values import Rendered
 from moorage.app.keystone.import_backends import admission_findings, files_of, to_fill_in
 from moorage.app.keystone.import_sources import file_reader, settings_in
-from moorage.app.offline.repeated_roles import comparable
 from moorage.app.review.declared import declared_roles
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key, text_at
@@ -76,16 +75,15 @@ def build_manifests(
     return Manifests(files | files_of(results), notes, documents)
 
 
-def _of_projects(result: Imported, existing: Sequence[Manifest]) -> Callable[[Assignment], bool]:
-    """Return a test of whether an existing KeystoneProject asks this backend for a role."""
+def _of_projects(result: Imported, existing: Sequence[Manifest]) -> set[Assignment]:
+    """Return the roles that existing KeystoneProjects ask of this backend."""
     projects = [
         item
         for item in existing
         if item.kind == PROJECT.kind and is_external(item.object)
         if text_at(item.object, "spec", "keystoneRef", "name") == result.keystone
     ]
-    declared = {comparable(role.assignment) for role in declared_roles(projects) if role.backend == result.key}
-    return lambda assignment: comparable(assignment) in declared
+    return {role.assignment for role in declared_roles(projects) if role.backend == result.key}
 
 
 def _refusals(results: dict[str, Imported]) -> dict[str, str]:

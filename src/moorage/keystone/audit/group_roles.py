@@ -1,7 +1,7 @@
 """Declare the existing roles of a domain's groups in its imported backend."""
 
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Collection
 
 from moorage.core.meta import JsonObject
 from moorage.core.yamlwrite import OneLine
@@ -13,7 +13,7 @@ from moorage.openstack.identity.directory import may_hide_groups
 from .snapshot import Snapshot
 
 
-def declare(snapshot: Snapshot, result: Imported, of_projects: Callable[[Assignment], bool] = lambda _: False) -> None:
+def declare(snapshot: Snapshot, result: Imported, of_projects: Collection[Assignment]) -> None:
     """Add the role assignments of the domain's groups to an imported backend, and claim them if all were seen.
 
     Groups that share a name get an entry each. Admission refuses that, while merging them could widen access. The
@@ -51,12 +51,12 @@ def leave_out(result: Imported, why: str) -> None:
     result.left_out.append(f"the groups' roles and roleOwnership, so Moorage will not revoke existing roles: {why}")
 
 
-def _is_left_to_project(group: str, entry: JsonObject, of_projects: Callable[[Assignment], bool]) -> bool:
+def _is_left_to_project(group: str, entry: JsonObject, of_projects: Collection[Assignment]) -> bool:
     if entry.keys() != {"role", "project"}:
         return False
 
     project = Project(entry["project"]["domainName"], entry["project"]["name"])
-    return of_projects(Assignment(group, entry["role"], project))
+    return Assignment(group, entry["role"], project) in of_projects
 
 
 def _entry(assignment: JsonObject) -> JsonObject:

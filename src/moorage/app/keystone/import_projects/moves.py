@@ -45,7 +45,9 @@ def move_roles(
     movable = []
     staying: list[tuple[DeclaredRole, DeclaredRole, str]] = []
     for own, other in pairs:
-        if why := why_apart(other.manifest.file, own.manifest.file, given, out):
+        if (own.backend, own.assignment) != (other.backend, other.assignment):  # only Keystone knows if they are equal
+            moves.notes.append(_repetition(own, other, "The entries are spelled differently, so compare them"))
+        elif why := why_apart(other.manifest.file, own.manifest.file, given, out):
             staying.append((own, other, why))
         elif own.manifest.file in written and other.backend.name in operated:
             moves.notes.append(
