@@ -126,7 +126,7 @@ async def test_only_ordinary_undeclared_projects_get_a_file(cloud):
     cloud.grant_to_user(cloud.add("internal"), "service")
     cloud.add("Declared")
     cloud.add("ordinary")
-    cloud.site.declare(directory(), project("known", name="Declared", mode="Adopt"))
+    cloud.site.declare(directory(), project("known", name="Déclared", mode="Adopt"))
 
     assert (await cloud.run()).keys() == {"ordinary"}
     assert len(cloud.lines("skipped project")) == 6
@@ -223,6 +223,21 @@ async def test_role_stays_in_a_backend_that_cannot_lose_it_safely(cloud, tmp_pat
     await check("a kustomization")
 
 
+async def test_unlisted_role_stays_in_the_backend_until_the_owner_allows_it(cloud):
+    on_optics = [{"role": role, "project": {"name": "optics"}} for role in ("auditor", "Member")]
+    for item in on_optics:
+        cloud.role(item["role"])
+    cloud.site.keystone_spec = {"projects": {"allowedRoles": ["billing"]}}
+    await declare_in_backend(cloud, *on_optics)
+    cloud.grant(cloud.add("lasers"), "billing")
+
+    specs = await cloud.run()
+
+    assert (specs["optics"]["groups"], specs["lasers"]["groups"]) == ([entry()], [entry("staff", "billing")])
+    assert cloud.lines('`projects: {allowedRoles: ["billing", "auditor"]}` in the spec of ExternalKeystone cloud')
+    await cloud.check_nothing_would_change()
+
+
 async def test_role_on_a_project_with_a_similar_name_stays_in_the_backend(cloud):
     cloud.add("Optics")
     await declare_in_backend(cloud, {"role": "member", "project": {"name": "Optics"}})
@@ -268,11 +283,11 @@ async def test_names_stay_text_and_get_unique_resources(cloud):
 
 
 async def test_project_that_admission_would_refuse_is_skipped(cloud):
-    for name in ("optics", "Optics", "rocket \N{ROCKET}"):
+    for name in ("optics", "Optics", "óptics", "rocket \N{ROCKET}"):
         cloud.add(name)
 
     assert (await cloud.run()).keys() == {"optics"}
-    assert len(cloud.lines("skipped project")) == 2
+    assert len(cloud.lines("skipped project")) == 3
     await cloud.check_nothing_would_change()
 
 

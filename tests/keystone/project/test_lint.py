@@ -51,7 +51,7 @@ def found(result):
         pytest.param(backend(MEMBER), project(groups=[entry("staff", "reader")]), id="demotion"),
         pytest.param(backend(MEMBER), None, id="file"),
         pytest.param(backend(MEMBER, field="extraRoleAssignments"), project(groups=[]), id="extra list"),
-        pytest.param(backend(MEMBER, group="Staff"), project(groups=[]), id="letter case"),
+        pytest.param(backend(MEMBER, group="Stáff"), project(groups=[]), id="spelling"),
         pytest.param(backend(MEMBER), project(name="lasers", groups=[]), id="old name"),
         pytest.param(backend(MEMBER | {"project": {"name": "new"}}), project(name="new", groups=[]), id="new name"),
     ],

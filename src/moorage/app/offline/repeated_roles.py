@@ -12,33 +12,30 @@ from moorage.keystone.backend.settings.assignments import Assignment, Project
 from moorage.keystone.backend.settings.reference import is_external
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.project import KIND as PROJECT
+from moorage.openstack.identity.names import folded
 from moorage.runtime.manifests.files import Manifest
 from moorage.runtime.manifests.lines import line_of
 
 
 def comparable(item: Assignment) -> Assignment:
     """Return the assignment with names that are equal if Keystone takes them for equal."""
-    project = Project(_folded(item.project.domain), _folded(item.project.name)) if item.project else None
+    project = Project(folded(item.project.domain), folded(item.project.name)) if item.project else None
     return Assignment(
-        _folded(item.group),
-        _folded(item.role),
+        folded(item.group),
+        folded(item.role),
         project,
-        _folded(item.domain),
+        folded(item.domain),
         item.system,
         item.inherited,
-        _folded(item.role_domain),
+        folded(item.role_domain),
     )
-
-
-def _folded(name: str) -> str:
-    return name.casefold()
 
 
 def identity_of(role: DeclaredRole) -> Hashable:
     """Identify a role in its cloud. Backends that share a domain also share its groups."""
     obj = role.manifest.object
     keystone = (role.backend.namespace, is_external(obj), text_at(obj, "spec", "keystoneRef", "name"))
-    return keystone, _folded(role.group_domain) or role.backend, comparable(role.assignment)
+    return keystone, folded(role.group_domain) or role.backend, comparable(role.assignment)
 
 
 def repeated_roles(manifests: Sequence[Manifest]) -> Iterator[tuple[DeclaredRole, DeclaredRole]]:

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from moorage.core.meta import JsonObject
 from moorage.core.yamlwrite import OneLine
 from moorage.keystone.backend.reconcile.roles.project_entries import group_check
+from moorage.keystone.backend.settings.allowed_roles import AllowedRoles
 from moorage.keystone.project import markers
 from moorage.keystone.project.cloud import SHARED_FOR, Cloud
 from moorage.keystone.project.lookup import why_protected
@@ -19,6 +20,7 @@ from moorage.openstack.catalog import Endpoint
 from moorage.openstack.identity.access import scope_in
 from moorage.openstack.identity.administrators import CLOUD_WIDE_ROLES
 from moorage.openstack.identity.client import Identity
+from moorage.openstack.identity.names import folded
 from moorage.openstack.identity.projects import Project
 
 _SERVICE_DOMAINS: Final = ("heat", "heat_stack", "heat_user_domain", "magnum")
@@ -54,16 +56,21 @@ class Draft:
 def why_not_ordinary(draft: Draft, protected: dict[str, str]) -> str:
     if tag := markers.owner_tag_of(draft.project):
         return f"Moorage created it for KeystoneProject {markers.owner_name(tag)}"
-    if draft.domain.lower() in _SERVICE_DOMAINS or draft.project.description == _STACK_PROJECT:
+    if folded(draft.domain) in _SERVICE_DOMAINS or draft.project.description == _STACK_PROJECT:
         return "it belongs to Heat or Magnum"
     return why_protected(draft.project, protected)
 
 
 async def add_roles(
-    identity: Identity, drafts: Sequence[Draft], backends: Mapping[str, Sequence[KeystoneIdentityBackend]]
+    identity: Identity,
+    drafts: Sequence[Draft],
+    backends: Mapping[str, Sequence[KeystoneIdentityBackend]],
+    allowed: AllowedRoles,
+    keystone_label: str,
 ) -> None:
     """Add the roles of groups. `backends` are listed by the ID of their domain."""
-    names = {id: name for name, id in (await identity.access.roles()).items()}
+    ids = await identity.access.roles()
+    names = {id: name for name, id in ids.items()}
     (cloud_wide,) = await identity.access.roles_implying(CLOUD_WIDE_ROLES)
 
     by_project = defaultdict(list)
@@ -85,6 +92,8 @@ async def add_roles(
             label = f"role {role or item['role']['id']!r} of group {group.get('name', id)!r}"
             if why := _why_not_declarable(item, role, cloud_wide):
                 draft.leave_out(label, f"{why}, so only a backend's spec.groups can declare it")
+            elif not allowed.allows_among(role, ids):
+                draft.leave_out(label, f"{allowed.refusal(role, keystone_label)}. Then add it to this file")
             else:
                 by_group[group.get("name", id), group.get("domain_id", "")].append(role)
 

@@ -11,6 +11,7 @@ from moorage.keystone.backend.settings.reference import KEYSTONES
 from moorage.keystone.importing.projects import Draft, Part
 from moorage.keystone.importing.result import ascii_name, resource_name
 from moorage.keystone.types.project import KIND
+from moorage.openstack.identity.names import folded
 from moorage.runtime.manifests.files import Manifest
 
 from .folder import Folder
@@ -29,8 +30,8 @@ def build_files(found: Found, folder: Folder, out: Path) -> tuple[dict[str, Json
         name = _free_name(draft, taken, out)
         manifest = _bare_manifest(draft, name, folder)
 
-        place = (draft.domain.casefold(), draft.project.name.casefold())
-        why = "its name differs only in case from that of another project; rename it" if place in places else ""
+        place = (folded(draft.domain), folded(draft.project.name))
+        why = "its name differs only in case or accents from another project's; rename it" if place in places else ""
         if why := why or _refusal(manifest):
             lines.append(f"skipped {draft}: {why}")
             continue

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from moorage.app.plan.resources import admit
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key, key_of, value_at
+from moorage.keystone.backend.settings.allowed_roles import AllowedRoles
 from moorage.keystone.backend.settings.reference import EXTERNAL_KEYSTONES, KEYSTONES, keystone_key, keystone_type
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.backend import KeystoneIdentityBackend
@@ -30,6 +31,7 @@ class Folder:
     projects: list[KeystoneProject]
     taken: set[str]
     allows_cleartext: bool
+    allowed_roles: AllowedRoles
     attached: list[Manifest]
     definitions: Sequence[Manifest]
 
@@ -65,6 +67,7 @@ def read_folder(definitions: Sequence[Manifest], name: str | None, is_external: 
         projects=[PROJECT.parse(obj) for obj in own if obj["kind"] == PROJECT.kind],
         taken={item.name for item in neighbors if item.namespace == key.namespace},
         allows_cleartext=value_at(parents.get((kind, key)), "spec", "allowCleartext") is True,
+        allowed_roles=AllowedRoles.of(parents.get((kind, key))),
         attached=[item for item in manifests if (item.kind, item.key) in names],
         definitions=definitions,
     )

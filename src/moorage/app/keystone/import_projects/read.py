@@ -23,6 +23,7 @@ from moorage.keystone.project.services.quotas import APIS
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.openstack.identity.client import Domain, Identity, IdentityError, Login, Tokens
+from moorage.openstack.identity.names import folded
 from moorage.runtime.context import ReconcileContext
 
 from .folder import Folder
@@ -63,7 +64,7 @@ async def read_projects(region: CloudRegion, folder: Folder, domain_names: Seque
             backends[domain.id].append(backend)
             if await _is_operated(backend, domain, identity, reader):
                 found.operated.add(backend.metadata.name)
-    await add_roles(identity, found.drafts, backends)
+    await add_roles(identity, found.drafts, backends, folder.allowed_roles, f"{folder.kind} {folder.keystone.name}")
 
     allows_cleartext = folder.allows_cleartext or reader.url.startswith("http://")
     credential = {"passwordSecretRef": {"name": "unused"}}
@@ -90,11 +91,11 @@ async def _is_operated(backend: KeystoneIdentityBackend, domain: Domain, identit
 
 async def _select(identity: Identity, folder: Folder, drafts: list[Draft]) -> Found:
     protected = await protected_projects(identity)
-    declared = {(item.spec.domain_name.casefold(), item.project_name.casefold()): item for item in folder.projects}
+    declared = {(folded(item.spec.domain_name), folded(item.project_name)): item for item in folder.projects}
 
     found = Found()
     for draft in sorted(drafts, key=str):
-        other = declared.get((draft.domain.casefold(), draft.project.name.casefold()))
+        other = declared.get((folded(draft.domain), folded(draft.project.name)))
         why = (
             f"KeystoneProject {other.metadata.name} declares this name" if other else why_not_ordinary(draft, protected)
         )

@@ -5,6 +5,7 @@ cloud's owner.
 """
 
 import json
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
@@ -43,6 +44,10 @@ class AllowedRoles:
 
     def allows(self, role: str) -> bool:
         return bool(self.spellings_of(role)) and not is_cloud_wide(role)
+
+    def allows_among(self, role: str, ids: Mapping[str, str]) -> bool:
+        """Check one of Keystone's roles. A case-sensitive database may have another under an allowed spelling."""
+        return any(ids.get(name, ids[role]) == ids[role] for name in self.spellings_of(role))
 
     def is_consented(self, role: str) -> bool:
         """Whether only the owner's list allows the role."""

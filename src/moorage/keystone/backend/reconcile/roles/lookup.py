@@ -103,10 +103,7 @@ def _grant_obstacle(
     `project` is the ID that its project's declared name leads to.
     """
     allowed = state.projects.allowed
-    role = roles[assignment.role]
-
-    # A case-sensitive database may have another role under an allowed spelling.
-    if not any(roles.get(name, role) == role for name in allowed.spellings_of(assignment.role)):
+    if not allowed.allows_among(assignment.role, roles):
         return Obstacle(ROLE_REFUSED, allowed.refusal(assignment.role, state.in_effect.spec.keystone_ref.label))
     if project != assignment.project_id:
         return Obstacle("WaitingForProject", "no role is granted until the project has its declared name")
