@@ -148,6 +148,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/keystone-operations.md
           - reference/projects.md
           - reference/project-import.md
+          - reference/project-resources.md
           - reference/ldap.md
           - reference/federation.md
           - reference/providers.md

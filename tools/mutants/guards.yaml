@@ -488,3 +488,13 @@ moorage/pocketid/oidcclient/credentials/secrets.py:
         - "_redundant: recorded = living[:last + 1] -> recorded = living[:last + 2]"
 moorage/pocketid/oidcclient/credentials/rotation.py:
   tests: [tests/pocketid/oidcclient/test_rotation.py]
+
+# Whether a project is empty, and which limits it keeps
+moorage/openstack/catalog.py:
+  tests: [tests/openstack/test_catalog.py]
+  functions: [build_catalog, _chosen, _current_url, _is_enabled, _region_of, in_use, types_with_disabled_region]
+moorage/keystone/project/services/decide_contents.py:
+  tests: [tests/keystone/project/test_content_rules.py]
+moorage/keystone/project/services/decide.py:
+  tests: [tests/keystone/project/test_quota_rules.py]
+  functions: [removed_keys, _size, _kept, _targets, _nearest_possible, quota_step, managed_keys, managed_types]

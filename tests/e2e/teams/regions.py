@@ -152,16 +152,26 @@ class Region:
         url = self.apis.database_url("nova").replace(f":{self.apis.database.port}/", f":{self.cell.port}/")
         self.apis.database.sql(f"UPDATE nova_api.cell_mappings SET database_connection = '{url}' WHERE name = 'one'")
 
-    def register(self, api):
-        """Add this region's endpoints of the API to the catalog, and its service unless that exists."""
-        service = _id_of(self.keystone, "service", api) or _create(self.keystone, "service", api, type=CATALOG[api][0])
-        common = {"service_id": service, "url": self.apis.url(api), "region_id": self.name}
+    def register(self, api, type_=None, url=None):
+        """Add this region's endpoints to the catalog, and a service of that name unless one exists."""
+        type_ = type_ or CATALOG[api][0]
+        service = _id_of(self.keystone, "service", api) or _create(self.keystone, "service", api, type=type_)
+        common = {"service_id": service, "url": url or self.apis.url(api), "region_id": self.name}
 
         self.service_ids[api] = service
         self.endpoint_ids[api] = [
             _create(self.keystone, "endpoint", api, interface=interface, **common)
             for interface in ("public", "internal")
         ]
+
+    @contextmanager
+    def registered(self, api, type_=None, url=None):
+        """Have a further service in the catalog during the block."""
+        self.register(api, type_, url)
+        try:
+            yield
+        finally:
+            self.keystone.admin("DELETE", f"/services/{self.service_ids[api]}")
 
     @cached_property
     def _admin_login(self):

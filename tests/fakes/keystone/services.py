@@ -175,7 +175,7 @@ class Services:
             if kind == "zones" and name > request.query.get("marker", "")
         ]
         page = sorted(zones, key=lambda zone: zone["id"])[:1]
-        return web.json_response({"zones": page, "links": {"next": "a URL"} if page else {}})
+        return web.json_response({"zones": page})
 
     async def _clusters(self, request):
         return web.json_response({"clusters": len(self.contents["clusters", request.query["project_id"]])})

@@ -107,15 +107,16 @@ def test_only_a_missing_extension_skips_a_query(label, aliases, is_asked):
 
 
 @pytest.mark.parametrize(
-    ("label", "ids", "links", "marker"),
-    [
-        ("DNS zones", "abc", {"next": "a URL"}, "c"),
-        ("DNS zones", "abc", {}, None),
-        ("DNS zones", "", {"next": "a URL"}, None),
-        ("volumes", "abc", {"next": "a URL"}, None),
-    ],
+    ("label", "ids", "marker"), [("DNS zones", "bcd", "d"), ("DNS zones", "", ""), ("volumes", "bcd", "")]
 )
-def test_list_of_all_projects_is_read_to_its_end(label, ids, links, marker):
-    response = {query(label).member: [{"id": id} for id in ids], "links": links}
+def test_list_of_all_projects_is_read_to_its_end(label, ids, marker):
+    response = {query(label).member: [{"id": id} for id in ids]}
 
-    assert next_marker(query(label), response) == marker
+    assert next_marker(query(label), response, "a") == marker
+
+
+def test_repeated_page_proves_nothing():
+    with pytest.raises(InvalidResponse) as raised:
+        next_marker(query("DNS zones"), {"zones": [{"id": "a"}]}, "a")
+
+    assert raised.value.what.startswith("GET ")

@@ -5,7 +5,7 @@ from tests.keystone.project.harness import manifest
 from tests.keystone.project.test_admission import KEYSTONE, errors
 
 from moorage.core.outcome import Waiting
-from moorage.keystone.project.services.decide import managed_keys, managed_types, quota_step
+from moorage.keystone.project.services.decide import managed_keys, managed_types, quota_step, removed_keys
 from moorage.keystone.project.services.state import Quota, ServiceFault, Services, SetQuota, TypeAccess
 from moorage.keystone.types.project import KIND
 from moorage.openstack.catalog import Endpoint
@@ -99,6 +99,16 @@ def test_key_that_the_service_lacks_is_not_written():
 )
 def test_removed_key_is_remembered_until_every_region_has_its_default(services, is_remembered):
     assert managed_keys(resource(), services) == ({"volume.volumes"} if is_remembered else set())
+
+
+def test_project_without_settings_remembers_none():
+    plain = KIND.parse(manifest(KEYSTONE))
+
+    assert (managed_keys(plain, Services()), managed_types(plain, Services())) == (set(), set())
+
+
+def test_removed_key_concerns_only_its_own_service():
+    assert [removed_keys(resource(), service) for service in ("volume", "compute")] == [["volumes"], []]
 
 
 def access(*, has_access, is_public=False, name="nvme"):

@@ -65,14 +65,18 @@ async def _data_in(cloud: Cloud, endpoint: Endpoint, project: str) -> AsyncItera
     responses: dict[str, JsonObject] = {}
 
     for query in QUERIES[endpoint.type]:
-        first = query.target.format(project=quoted(project))
-        target = first if is_offered(query, responses) else None
+        if not is_offered(query, responses):
+            continue
 
-        while target:
+        marker = ""
+        while True:
+            target = query.target.format(project=quoted(project)) + (f"&marker={quoted(marker)}" if marker else "")
             if target not in responses:
                 responses[target] = await cloud.call(endpoint, "GET", target)
+
             for name in names_in(query, responses[target], project):
                 yield query.label, name
 
-            marker = next_marker(query, responses[target])
-            target = marker and f"{first}&marker={quoted(marker)}"
+            marker = next_marker(query, responses[target], marker)
+            if not marker:
+                break

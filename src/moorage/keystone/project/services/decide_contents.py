@@ -157,7 +157,13 @@ def names_in(query: Query, response: JsonObject, project: str) -> list[str]:
         raise invalid from None
 
 
-def next_marker(query: Query, response: JsonObject) -> str | None:
-    """Return the ID after which a paged answer continues, or None at its end."""
+def next_marker(query: Query, response: JsonObject, marker: str) -> str:
+    """Return the ID after which a paged answer continues, or "" at its end. `marker` led to this response."""
     items = response[query.member]
-    return items[-1]["id"] if query.is_paged and items and response["links"].get("next") else None
+    if not (query.is_paged and items):
+        return ""
+
+    last: str = items[-1]["id"]
+    if last == marker:
+        raise InvalidResponse(f"GET {query.target}", "it repeats a page of its list")
+    return last
