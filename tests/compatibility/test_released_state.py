@@ -31,6 +31,7 @@ async def test_a_role_that_the_release_granted_is_revoked(site):
 
     await site.apply(directory("reader"), *teams)
     assert site.roles == {"reader"}
+    assert all(project["enabled"] for project in site.cloud.federated.projects.values())
 
     await site.change("delete", "--yes")
     assert (site.cloud.configs, site.cloud.services) == ({}, {})

@@ -14,6 +14,13 @@ from moorage.keystone.types.project import KIND
 
 REFERENCE = {"kind": "ExternalKeystone", "name": "cloud"}
 OPTIONS = f"-f manifests --os-cloud {CLOUD} --state state.json --prune"
+OTHER_GROUP = "students"
+_OTHER_GROUP_LDIF = f"""\
+dn: cn={OTHER_GROUP},ou=groups,{CORP}
+objectClass: groupOfNames
+cn: {OTHER_GROUP}
+member: uid=u1,ou=people,{CORP}
+"""
 
 
 def entry(*roles):
@@ -27,7 +34,7 @@ def _manifest(kind, name, **fields):
 
 @dataclass
 class Site(CloudCommands):
-    """The directory's user u0 is the only member of the group."""
+    """The directory's user u0 is the only member of GROUP, and u1 that of OTHER_GROUP."""
 
     def write(self, file, *documents):
         (self.folder / "manifests" / file).write_text(yaml.safe_dump_all(documents))
@@ -35,6 +42,14 @@ class Site(CloudCommands):
     def declare(self, name, /, **spec):
         spec = {"keystoneRef": REFERENCE, "domainName": "corp", "groups": [entry("member")]} | spec
         self.write(f"project-{name}.yaml", _manifest(KIND.kind, name, spec=spec))
+
+    def keystone_manifest(self):
+        return next(yaml.safe_load_all((self.folder / "manifests/cloud.yaml").read_text()))
+
+    def allow_roles(self, *roles):
+        keystone, *others = yaml.safe_load_all((self.folder / "manifests/cloud.yaml").read_text())
+        keystone["spec"]["projects"] = {"allowedRoles": list(roles)}
+        self.write("cloud.yaml", keystone, *others)
 
     def remove(self, name):
         (self.folder / "manifests" / f"project-{name}.yaml").unlink()
@@ -78,7 +93,7 @@ class Site(CloudCommands):
 def site(folder, release=30):
     """The folder declares the ExternalKeystone and the backend. Nothing is applied yet."""
     with (
-        corp(folder / "directory", more_ldif=GROUP_LDIF) as directory,
+        corp(folder / "directory", more_ldif=f"{GROUP_LDIF}\n{_OTHER_GROUP_LDIF}") as directory,
         existing_cloud(folder / "cloud", release=release, domain_configurations_from_database=True) as cloud,
     ):
         credential = {"passwordSecretRef": {"name": "unused"}}

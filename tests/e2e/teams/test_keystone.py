@@ -1,5 +1,7 @@
 """Projects on an existing Keystone of the oldest and the newest release, with `apply --state`."""
 
+import subprocess
+
 import pytest
 from tests.e2e.teams.site import entry, site
 from tests.real.cloud_in_use import GROUP, cloud_objects
@@ -44,6 +46,7 @@ def test_role_that_implies_admin_is_refused(teams):
     teams.cloud.restart()
     teams.cloud.admin("PUT", f"/roles/{teams.create('role', name='boss')}/implies/{teams.find('role', 'admin')['id']}")
 
+    teams.allow_roles("boss")
     teams.declare("ambitious", groups=[entry("boss", "member")])
     teams.apply(status=1)
 
@@ -51,6 +54,53 @@ def test_role_that_implies_admin_is_refused(teams):
     assert teams.member_roles("ambitious") == MEMBER
     teams.remove("ambitious")
     teams.apply()
+
+
+def test_other_role_is_given_only_while_the_owner_allows_it(teams):
+    teams.create("role", name="delegation_reader")
+    teams.declare("curious", groups=[entry("Member", "delegation_reader")])
+    assert "allowedRoles" in teams.moorage("lint manifests", status=1, stderr=subprocess.STDOUT)
+    teams.apply(status=1)
+    assert teams.member_roles("curious") == MEMBER
+
+    teams.allow_roles("delegation_reader")
+    teams.apply()
+    assert teams.member_roles("curious") == {*MEMBER, "delegation_reader"}
+
+    teams.allow_roles()
+    teams.apply(status=1)
+    assert teams.member_roles("curious") == MEMBER
+    teams.remove("curious")
+    teams.apply()
+
+
+def test_names_are_taken_as_mariadb_compares_them(teams):
+    teams.declare("web", groups=[entry("manager")])
+    teams.apply()
+    domain = teams.find("domain", "corp")["id"]
+    by_hand = [teams.create("project", name=name, domain_id=domain) for name in ("HPC", "Équipe", "Straße", "Shop")]
+
+    for name in ("hpc", "equipe", "strase"):
+        teams.declare(name)
+    teams.declare("web", name="shop")
+    reasons = {name: reason for name, (reason, _) in teams.obstacles().items()}
+    assert reasons == dict.fromkeys(("hpc", "equipe", "strase"), "ProjectAlreadyExists") | {"web": "NameTaken"}
+
+    teams.apply(status=1)
+    assert (teams.member_roles("web"), teams.member_roles("Shop")) == (MEMBER, set()), "the demotion takes effect"
+
+    teams.declare("web", name="WEB")
+    for name in ("hpc", "equipe", "strase"):
+        teams.declare(name, mode="Adopt")
+    teams.apply()
+    assert (teams.find("project", "hpc")["name"], teams.member_roles("HPC")) == ("HPC", MEMBER)
+    assert teams.find("project", "web")["name"] == "WEB"
+
+    for name in ("hpc", "equipe", "strase"):
+        teams.remove(name)
+    teams.apply()
+    for id in by_hand:
+        teams.cloud.admin("DELETE", f"/projects/{id}")
 
 
 def test_removed_file_ends_access_and_a_restored_one_returns_it(teams):
@@ -109,3 +159,25 @@ def test_import_has_an_empty_plan_and_its_removal_keeps_the_project(teams):
     teams.apply()
     assert teams.cloud.admin("GET", f"/projects/{project}")["project"]["enabled"]
     assert teams.member_roles("Lab 1") == set()
+
+
+def test_roles_of_a_removed_project_end_although_its_backend_is_released(tmp_path):
+    with site(tmp_path) as teams:
+        for name in ("together", "later"):
+            teams.create("project", name=name, domain_id="default")
+            teams.declare(name, mode="Adopt", domainName="Default")
+        teams.edit("cloud.yaml", {"spec": {"onDelete": "Release"}})
+        teams.apply()
+
+        def roles(name):
+            scope = {"project": {"name": name, "domain": {"id": "default"}}}
+            return teams.cloud.roles_in(scope, teams.cloud.login("u0", "u0-password", "corp"))
+
+        teams.write("cloud.yaml", teams.keystone_manifest())
+        teams.remove("together")
+        teams.apply(status=1)
+        assert (roles("together"), roles("later")) == (set(), MEMBER)
+
+        teams.remove("later")
+        teams.apply()
+        assert roles("later") == set()
