@@ -459,6 +459,15 @@ moorage/openstack/scripts/replicated_cache.py:
       mutants:
         - "ResettingSockets.socket: created.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack('ii', 1, 0)) -> created.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack('ii', 2, 0))"
 
+# The ownership of a project, and the roles that must end
+moorage/keystone/project/ownership.py:
+  tests: [tests/keystone/project/test_claims.py]
+moorage/keystone/project/markers.py:
+  tests: [tests/keystone/project/test_claims.py]
+  functions: [marker_of, _values, marked_tags, owner_tag_of]
+moorage/keystone/project/members.py:
+  tests: [tests/keystone/project/test_members.py]
+
 # The deletion of a project
 moorage/keystone/project/decide_deletion.py:
   tests: [tests/keystone/project/test_deletion_rules.py]
