@@ -162,7 +162,7 @@ def test_evidence_comes_from_the_keystone_the_backends_and_the_record():
         frozenset({"k0", "b1", "b2"}),
         frozenset({("corp-domain", "staff", "member"), ("former", "ops", "member"), ("", "guests", "member")}),
     )
-    assert claimant_of(resource(reference={"name": "keystone"}), stored("keystone", "k"), [])[:3] == (
+    assert claimant_of(resource(reference={"name": "keystone"}, groups=None), stored("keystone", "k"), [])[:3] == (
         DEPLOYED,
         (),
         set(),

@@ -30,7 +30,7 @@ def backend(*, group_id="g1", project="p1", domain="corp", is_deleted=False, **d
     }
 
 
-def tracked(groups, backends, project="p1", **applied):
+def tracked(groups, backends, project="p1", /, **applied):
     resource = KIND.parse(manifest(REFERENCE, groups=groups) | {"status": {"projectID": project, "applied": applied}})
     return tracked_roles(resource, resource.spec.groups, backends)
 
