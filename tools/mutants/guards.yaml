@@ -472,10 +472,11 @@ moorage/keystone/project/members.py:
 moorage/keystone/project/decide_deletion.py:
   tests: [tests/keystone/project/test_deletion_rules.py]
   equivalent:
-    - reason: They only change when the next attempt is made, or how many services a message lists.
+    - reason: They only change when the next attempt is made, or how many names a message lists.
       mutants:
-        - "deletion_step: return Waiting(DELETING, f'waiting for Keystone: {state.unknown.message}', after=POLL / 2) -> return Waiting(DELETING, f'waiting for Keystone: {state.unknown.message}', after=POLL * 2)"
-        - "deletion_step: return Waiting(DELETING, f'waiting for Keystone: {state.unknown.message}', after=POLL / 2) -> return Waiting(DELETING, f'waiting for Keystone: {state.unknown.message}', after=POLL / 3)"
+        - "why_children_block: return f'{state.label} cannot be disabled while it has the enabled child projects {join_limited(state.enabled_children, 3)}. Disable those first' -> return f'{state.label} cannot be disabled while it has the enabled child projects {join_limited(state.enabled_children, 4)}. Disable those first'"
+        - "_without_keystone: return Waiting(DELETING, f'waiting for Keystone: {fault.message}', after=POLL / 2) -> return Waiting(DELETING, f'waiting for Keystone: {fault.message}', after=POLL * 2)"
+        - "_without_keystone: return Waiting(DELETING, f'waiting for Keystone: {fault.message}', after=POLL / 2) -> return Waiting(DELETING, f'waiting for Keystone: {fault.message}', after=POLL / 3)"
         - "deletion_step: return Waiting(DELETING, \"the project's contents are about to be checked\", after=0.0) -> return Waiting(DELETING, \"the project's contents are about to be checked\", after=1.0)"
         - "held_deletion: why = f'{state.label} is disabled, and may have data in {join_limited(contents.uninspected, 4)}. {_KEEP_IT}' -> why = f'{state.label} is disabled, and may have data in {join_limited(contents.uninspected, 5)}. {_KEEP_IT}'"
 

@@ -186,3 +186,9 @@ def test_largest_marker_fits_into_keystones_tags():
     assert len(tags) <= 80
     assert max(map(len, tags)) <= 255
     assert (tags[0], marker_of(project(tags))) == ("billing", marker)
+
+
+def test_damaged_tags_still_name_the_owner():
+    damaged = project([OWNER, "moorage:retained:maybe", "moorage:team:abc"])
+
+    assert marker_of(damaged) == Marker(OWNER, "unknown", team=frozenset({"abc"}))

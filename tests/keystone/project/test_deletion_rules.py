@@ -17,7 +17,7 @@ from moorage.keystone.project.members import MemberRole, Standing, TrackedRole
 from moorage.keystone.project.ownership import Claimant, TeamRole
 from moorage.keystone.project.services.state import Contents
 from moorage.keystone.project.state import DeleteProject, ProjectState, RevokeRole, RoleReport, UpdateProject
-from moorage.keystone.types.project import KIND
+from moorage.keystone.types.project import KIND, Status
 from moorage.openstack.identity.projects import Project
 from moorage.runtime.spec import Event, Finalized
 
@@ -75,6 +75,19 @@ def test_empty_project_is_deleted():
 )
 def test_project_is_disabled_and_marked_first(observed, changes):
     assert deletion_step(state(roles=ROLES_REMAIN, **observed)) == UpdateProject(changes)
+
+
+def test_recorded_project_without_its_tags_is_marked_again():
+    given = state(found=ADOPTED)
+    recorded = given.resource.model_copy(update={"status": Status(project_id="id")})
+
+    assert deletion_step(replace(given, resource=recorded)) == UpdateProject({"enabled": False, "tags": RETAINED.tags})
+
+
+def test_failed_revocation_is_not_retried_at_once():
+    step = deletion_step(state(tracked=(TrackedRole(ROLE, Standing.UNTRACKED),), revocation_error="refused"))
+
+    assert (step.reason, step.after) == ("Deleting", 300)
 
 
 def test_role_without_a_backend_is_revoked_before_any_hold():

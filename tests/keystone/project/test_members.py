@@ -86,6 +86,7 @@ def test_only_a_role_that_the_file_gave_and_a_backend_recorded_is_tracked():
     assert standings([], {"corp": backend()}, groups=[entry()]) == {ROLE: Standing.ENDING}
 
     assert standings([], {"corp": backend()}) == {}
+    assert standings([entry()], {"corp": backend() | {"status": {}}}) == {}
     assert standings([entry()], {"corp": backend(group_id=None)}) == {}
     assert standings([entry()], {"corp": backend(project=None)}, None) == {}
 
@@ -105,6 +106,10 @@ def test_role_that_has_moved_to_another_backend_is_tracked_there():
         ("new", Standing.DECLARED),
         ("zoo", Standing.UNTRACKED),
     ]
+
+
+def test_role_is_revoked_on_the_project():
+    assert ROLE.grant_on("p1").path == "/projects/p1/groups/g1/roles/r1"
 
 
 def test_record_has_each_group_once():
