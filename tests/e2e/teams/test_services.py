@@ -253,8 +253,8 @@ def test_delete_waits_for_a_stack_and_for_barbican_until_forced(cloud):
     heat = region.apis.url("heat").replace("%(project_id)s", project)
     stack = {"stack_name": "web", "template": {"heat_template_version": "2016-10-14"}}
 
-    with region.registered("heat"), region.registered("heat-cfn"), region.member_token(project) as token:
-        headers = {"X-Auth-Token": token}
+    with region.registered("heat"), region.registered("heat-cfn"):
+        headers = {"X-Auth-Token": cloud.teams.member_login("stacked").token}
         created = requests.post(f"{heat}/stacks", json=stack, headers=headers, timeout=120)
         assert created.ok, created.text
 
