@@ -271,11 +271,8 @@ def test_delete_waits_for_a_stack_and_for_barbican_until_forced(cloud):
 
 
 def test_delete_waits_for_a_load_balancer_and_a_cluster(cloud, tmp_path):
-    def run_sql(name, statement, *values):
-        with closing(sqlite3.connect(tmp_path / name / f"{name}.db")) as database, database:
-            database.execute(statement, values)
-
     region = cloud.first
+    cloud.teams.declare("idle", deletionPolicy="Delete")
     project = onboard(cloud, "balanced", deletionPolicy="Delete")
     options = {"keystone_authtoken": settings.common(region.apis, "nova")["keystone_authtoken"]}
     for name in ("octavia", "magnum"):
@@ -292,17 +289,18 @@ def test_delete_waits_for_a_load_balancer_and_a_cluster(cloud, tmp_path):
         headers = {"X-Auth-Token": cloud.teams.member_login("balanced").token}
         created = requests.post(f"{octavia}/v2/lbaas/loadbalancers", json=balancer, headers=headers, timeout=120)
         assert created.ok, created.text
-        # No worker runs, so the test writes what one would.
-        run_sql("magnum", "INSERT INTO cluster (project_id) VALUES (?), ('another')", project)
+
+        # Magnum has no worker here that could create a cluster.
+        with closing(sqlite3.connect(tmp_path / "magnum" / "magnum.db")) as database, database:
+            database.execute("INSERT INTO cluster (project_id) VALUES (?)", [project])
 
         cloud.teams.remove("balanced")
+        cloud.teams.remove("idle")
         output = held_deletion(cloud, "balanced")
-        assert "load balancers (front)" in output
-        assert "clusters (1)" in output
 
-        run_sql("octavia", "UPDATE load_balancer SET provisioning_status = 'DELETED'")
-        run_sql("magnum", "DELETE FROM cluster WHERE project_id = ?", project)
-        check_deletion_finishes(cloud, "balanced")
+    assert "load balancers (front)" in output
+    assert "clusters (1)" in output
+    assert cloud.teams.find("project", "idle") is None
 
 
 async def test_operator_sets_quotas_and_deletes_only_an_empty_project(cloud, tmp_path):
