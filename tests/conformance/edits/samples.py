@@ -91,6 +91,7 @@ def _keystones():
                 "proxyResources": RESOURCES,
                 "trustedDashboards": ["https://horizon.example.test/auth/websso/"],
             },
+            "projects": {"allowedRoles": ["auditor"]},
             "uwsgi": {"processes": 1},
             "plugins": [{"name": "a", "configSection": "plugin", "config": {"a": "b"}}],
             "middleware": [{"name": "a", "filterFactory": "a.b:factory", "config": {"a": "b"}}],
@@ -200,6 +201,7 @@ def _external_keystones():
         "adminCredential": {"passwordSecretRef": NAME},
         "caBundleSecretRef": NAME,
         "authMethods": ["password", "token"],
+        "projects": {"allowedRoles": ["auditor"]},
     }
 
 

@@ -232,6 +232,7 @@ UNJUDGED = {
         """,
     },
     "ExternalKeystone": {
+        "without it, projects give fewer roles; see test_allowed_roles.py": "projects.allowedRoles",
         "it only affects Moorage's own connection or login, which fails without it": """
             allowCleartext caBundleSecretRef adminCredential.applicationCredentialSecretRef adminCredential.userName
             adminCredential.domainName adminCredential.projectName adminCredential.projectDomainName

@@ -408,6 +408,7 @@ _SHARED = {
 UNJUDGED = {
     "Keystone": {
         **_SHARED,
+        "without it, projects give fewer roles; see test_allowed_roles.py": "projects.allowedRoles",
         _TUNING: f"""{under("deployment", _PODS)} {under("jobs", _PLACEMENT)} {under("uwsgi", _UWSGI)}
             federation.proxyResources.** database.embedded.storageSize""",
         "a server excludes the embedded database, and Cinder's example has the same fields": under(

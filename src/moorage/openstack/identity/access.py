@@ -105,7 +105,9 @@ class Access:
 
     async def _role(self, name: str) -> str:
         found = await self._caller.pages("/roles", "roles", {"name": name})
-        return _named((item for item in found if not item.get("domain_id")), name)
+        return _named(
+            (item for item in found if not item.get("domain_id") and folded(item["name"]) == folded(name)), name
+        )
 
     async def inferences(self) -> list[JsonObject]:
         return await self._caller.pages("/role_inferences", "role_inferences", {})

@@ -5,7 +5,7 @@ import pytest
 from moorage.keystone.backend.settings.compare.effects import Effect, enables_everyone, of_config, of_mappings, of_rules
 from moorage.keystone.backend.settings.ldap.stored import effective_options
 
-WIDENS, CUTS, IDS = Effect
+WIDENS, CUTS, IDS, *_ = Effect
 STAFF = {"group": {"id": "staff"}}
 
 
