@@ -291,7 +291,7 @@ async def test_project_that_admission_would_refuse_is_skipped(cloud):
     await cloud.check_nothing_would_change()
 
 
-async def test_refused_or_exceeded_setting_is_left_out_and_the_rest_stays(cloud, monkeypatch):
+async def test_refused_setting_is_left_out_and_an_exceeded_limit_is_imported(cloud, monkeypatch):
     monkeypatch.setitem(DEFAULTS["compute"], "floating_ips", 5)
     optics = cloud.add("optics", description="x" * 2000)
     cloud.openstack.limits["compute", optics] = {"floating_ips": 9}
@@ -300,8 +300,8 @@ async def test_refused_or_exceeded_setting_is_left_out_and_the_rest_stays(cloud,
 
     spec = (await cloud.run())["optics"]
 
-    assert ("description" in spec, spec["quotas"]) == (False, {"volume": {"volumes": 3}})
-    assert len(cloud.lines("not imported")) == 3
+    assert ("description" in spec, spec["quotas"]) == (False, {"volume": {"gigabytes": 4, "volumes": 3}})
+    assert len(cloud.lines("not imported")) == 2
     await cloud.check_nothing_would_change()
 
 

@@ -134,8 +134,6 @@ async def add_quotas(cloud: Cloud, draft: Draft, service: Service, endpoints: Se
         limit, *others = {quota.limits[key] for quota in quotas if key in quota.limits}
         if others:
             draft.leave_out(label, "it differs between regions")
-        elif 0 <= limit < max(quota.used.get(key, 0) for quota in quotas):
-            draft.leave_out(label, f"the project uses more than {limit}, so Moorage would raise the limit to that use")
         else:
             draft.parts.append(Part(label, ("quotas", service, key), limit))
 
