@@ -11,4 +11,7 @@ class ChangedDefault(NamedTuple):
     line: str
 
     def __str__(self) -> str:
-        return f"{self.path}: {self.effect}. To keep the previous behavior, write `{self.line}`"
+        return (
+            f"{self.path}: only on an upgrade from 0.8 or earlier, {self.effect}."
+            f" To keep the behavior of that release, write `{self.line}`"
+        )

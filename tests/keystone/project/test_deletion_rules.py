@@ -164,6 +164,15 @@ def test_event_says_whether_the_kept_project_is_disabled(found):
     assert event.message.endswith("disabled") != found.enabled
 
 
+@pytest.mark.parametrize(
+    ("status", "events"), [(Status(project_id="id"), [("Warning", "ProjectAbandoned")]), (Status(), [])]
+)
+def test_project_that_was_taken_over_is_reported_as_left(status, events):
+    given = state(found=None, refusal=Waiting("OwnedByAnotherInstallation", "taken"))
+
+    assert final_events(replace(given, resource=given.resource.model_copy(update={"status": status}))) == events
+
+
 def test_deleted_project_reports_only_its_deletion():
     deleted = Event("Normal", "ProjectDeleted", "gone")
 

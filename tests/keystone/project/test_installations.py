@@ -43,6 +43,10 @@ async def test_second_state_takes_no_project_of_the_first(site):
         assert "OwnedByAnotherInstallation" in await second.apply(BIOLOGY, taken, status=1)
     assert site.cloud.federated.grants == grants
 
+    second.declare(BIOLOGY)
+    output = await second.change("apply", "--yes", "--prune")
+    assert "leaves the cloud's projects as they are" in output
+
     await second.apply(BIOLOGY, project(name="biology", domainName="Default"))
     second.declare(BIOLOGY)
     await second.change("apply", "--yes", "--prune")
@@ -63,6 +67,7 @@ async def test_state_that_reclaims_a_backend_finds_its_projects(site):
     output = await successor.apply(merge_patch(directory(), {"metadata": {"annotations": {RECLAIM: uid}}}), *teams)
 
     assert projects(site) == {"photonics": True, "empty": True, "removed": True}
+    assert "ProjectReclaimed" in output
     assert "project 'removed' was created for KeystoneProject" in output
 
     await successor.apply(directory(), *teams)

@@ -164,6 +164,7 @@ def test_edited_reference_speaks_of_a_project():
 def test_settings_are_listed_in_both_formats():
     old = project(quotas={"volume": {"gigabytes_nvme": 100}, "compute": {"cores": 8, "ram": 1}})
     new = project(name="Lab", quotas={"compute": {"cores": -1, "ram": 1}}, volumeTypes=["nvme"], enabled=False)
+    new["spec"]["deletionPolicy"] = "Delete"
     compare({"team": old}, {"team": new, "lasers": project("lasers", quotas={"network": {"router": 2}})})
 
     text, wire = (
@@ -176,6 +177,7 @@ def test_settings_are_listed_in_both_formats():
         "spec.quotas.network[router]": (None, 2),
         "spec.name": ("optics", "Lab"),
         "spec.enabled": (None, False),
+        "spec.deletionPolicy": (None, "Delete"),
         "spec.quotas.volume[gigabytes_nvme]": (100, None),
         "spec.quotas.compute[cores]": (8, -1),
         "spec.volumeTypes": (None, ["nvme"]),

@@ -8,6 +8,8 @@ from tests.fakes.keystone.strict import ADMIN_PROJECT
 from tests.keystone.external.harness import LOOPBACK, NAMESPACE
 from tests.keystone.project.harness import MEMBER, PROJECTS, entry, opened
 
+from moorage.app.connection.selection import Named
+from moorage.app.resources.triggers import request_reconcile
 from moorage.core.meta import Key, key_of
 from moorage.keystone.backend.controller import CONTROLLER as BACKEND_CONTROLLER
 from moorage.keystone.external.controller import CONTROLLER as EXTERNAL_CONTROLLER
@@ -247,6 +249,21 @@ async def test_changes_by_hand_are_put_back_and_other_tags_stay(teams):
 
     assert (project["name"], project["description"], project["enabled"]) == ("optics", "Quantum optics", True)
     assert project["tags"] == ["billing", *marker]
+
+
+async def test_reconcile_command_reads_the_project_again(teams):
+    await teams.apply(description="Quantum optics")
+    key = Key(NAMESPACE, "optics")
+
+    async with cached_context(teams.env.client, [CONTROLLER], allowed=LOOPBACK) as ctx:
+        await reconcile_until_stable(CONTROLLER, ctx, key)
+        teams.project()["description"] = "by hand"
+
+        await request_reconcile(teams.env.client, Named(PROJECTS, key))
+        await ctx.refresh(PROJECTS, key)
+        await reconcile_until_stable(CONTROLLER, ctx, key)
+
+    assert teams.project()["description"] == "Quantum optics"
 
 
 async def test_only_a_written_line_enables_a_project(teams):

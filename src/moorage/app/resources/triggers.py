@@ -39,6 +39,8 @@ async def request_reconcile(client: Client, named: Named) -> None:
     changes = {PROBE_AT: datetime.now(UTC).isoformat()}
     if named.resource.kind == "PocketIDOIDCClient" and text_at(obj, "spec", "clientID").startswith("https://"):
         changes[REFRESH] = "true"
+    if named.resource.kind == "KeystoneProject":  # it has no probes, and would otherwise reuse its shared reads
+        changes |= reconcile_request()
     await annotate(client, named, obj, changes)
 
 

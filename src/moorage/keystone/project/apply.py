@@ -13,6 +13,7 @@ from moorage.runtime.spec import Event
 from .cloud import Cloud
 from .decide_deletion import deletes_project
 from .lookup import INVENTORY, Inventory
+from .markers import marker_of
 from .members import MemberRole
 from .services.apply import apply_to_service
 from .services.state import SetQuota, SetTypeAccess
@@ -72,10 +73,20 @@ async def _create(state: ProjectState, cloud: Cloud, plan: CreateProject) -> Pro
 async def _update(state: ProjectState, cloud: Cloud, plan: UpdateProject) -> ProjectState:
     assert state.found is not None
     project = await cloud.identity.projects.update(state.found.id, plan.changes)
-    state = _with_project(state, cloud, project)
+    state = _with_project(_with_takeover_warning(state, project), cloud, project)
     if ignored := [name for name, value in plan.changes.items() if not _has(project, name, value)]:
         return replace(state, failure=Failed("WriteFailed", f"Keystone did not apply {', '.join(ignored)}"))
     return state.with_event("ProjectUpdated", f"set {', '.join(plan.changes)} of {state.label}")
+
+
+def _with_takeover_warning(state: ProjectState, updated: Project) -> ProjectState:
+    before = marker_of(state.found) if state.found else None
+    after = marker_of(updated)
+    if before is None or after is None or before.installation == after.installation or state.resource.status.project_id:
+        return state
+
+    why = f"takes {state.label} over from installation {before.installation}. The roles that it granted there stay"
+    return replace(state, events=(*state.events, Event("Warning", "ProjectReclaimed", why)))
 
 
 def _has(project: Project, name: str, value: object) -> bool:

@@ -127,6 +127,8 @@ def _why_not_closed(state: ProjectState) -> str:
 
 
 def _kept(state: ProjectState) -> tuple[Event, ...]:
+    if state.refusal is not None and state.resource.status.project_id:
+        return (Event("Warning", "ProjectAbandoned", f"the project is left as it is: {state.refusal.message}"),)
     if state.found is None:
         return ()
 

@@ -45,7 +45,7 @@ def held_removal(remaining: list[TrackedRole]) -> HeldChange | None:
     revision = f"moved-{json_digest([item.role for item in remaining])[:8]}"
     lines = join_limited([f"{item.role} in {item.line}" for item in remaining], 3)
     message = (
-        f"the access has not ended, because a backend also declares {lines}. Remove it there too, or force this change"
-        " to leave the role to the backend"
+        f"the access has not ended, because a backend also declares {lines}. Remove it there too."
+        " If this change is forced, the group keeps that role"
     )
     return HeldChange(STILL_DECLARED, revision, message)

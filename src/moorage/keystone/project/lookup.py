@@ -206,15 +206,16 @@ def _conflict(resource: KeystoneProject, project: Project, claim: Claim, label: 
 
     if claim is Claim.KEPT:
         why = (
-            f"{label} is kept with the data of a former team, and this file is not known to be theirs. Choose another"
-            " name, or take the project over with its data and its users' direct roles by setting spec.mode to Adopt"
+            f"{label} is kept with the data of a removed team, and nothing shows that this file is theirs. To take it"
+            " over with its data and its users' direct roles, set spec.mode to Adopt. Otherwise choose another name"
         )
         return Waiting("ProjectAlreadyExists", why, after=POLL)
 
     if claim is Claim.OTHER_INSTALLATION:
         why = (
-            f"{label} was created by another Moorage installation; choose another name. If this one replaces it,"
-            f" annotate {resource.spec.keystone_ref.label} with {RECLAIM}={marker.installation}"
+            f"{label} belongs to another Moorage installation. If this one replaces it, reclaim its backends or, if"
+            f" there is none to reclaim, annotate {resource.spec.keystone_ref.label} with"
+            f" {RECLAIM}={marker.installation}. Otherwise choose another name"
         )
         return Waiting(OTHER_INSTALLATION, why, after=POLL)
 

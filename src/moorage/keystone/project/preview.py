@@ -11,6 +11,8 @@ def is_only_released(project: JsonObject) -> bool:
 
 
 def deletion_effect(project: JsonObject) -> str:
+    if value_at(project, "status", "conditions") and not text_at(project, "status", "projectID"):
+        return "leaves the cloud's projects as they are, because it has none of them"
     if is_only_released(project):
         return "revokes its declared roles, and keeps the project enabled"
     if text_at(project, "spec", "deletionPolicy") == "Delete":

@@ -72,8 +72,9 @@ _PROBLEMS: Final = tuple(
     )
 )
 EVENTS: Final = (
-    "ProjectCreated", "ProjectUpdated", "ProjectReplaced", "ProjectRetained", "ProjectDeleted", "ProjectAbandoned",
-    "RoleRevoked", "QuotaChanged", "VolumeTypeGranted", "VolumeTypeRevoked", *_PROBLEMS, UNAVAILABLE, ABANDONED,
+    "ProjectCreated", "ProjectUpdated", "ProjectReplaced", "ProjectReclaimed", "ProjectRetained", "ProjectDeleted",
+    "ProjectAbandoned", "RoleRevoked", "QuotaChanged", "VolumeTypeGranted", "VolumeTypeRevoked", *_PROBLEMS,
+    UNAVAILABLE, ABANDONED,
 )  # fmt: skip
 """All event reasons, for the generated reference."""
 
