@@ -9,11 +9,14 @@ from tests.keystone.clouds import Cloud
 from tests.keystone.external.harness import CLOUDS, NAMESPACE, REFERENCE
 from tests.keystone.state.harness import directory
 
+from moorage.app.offline.lint import lint_manifests
 from moorage.app.resources.status import state_of
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.keystone.types.project import KIND
+from moorage.runtime.manifests.files import Manifest
 
 PROJECTS = KIND.resource
+KEYSTONE = {"name": "keystone"}
 MEMBER = ("staff", "member", "optics")
 
 
@@ -32,6 +35,20 @@ def project(name="optics", /, **spec):
     """A manifest for the commands that take `--state`."""
     declared = manifest(REFERENCE, name, **spec)
     return declared | {"metadata": directory()["metadata"] | {"name": name}}
+
+
+def requests_to(teams, path):
+    return [target for _, target, _ in teams.env.cloud.requests if target.startswith(path)]
+
+
+def add_region(teams, type_, path, region="East", **fields):
+    """Register an address on the stub, at which no service runs. Its region sorts before the working one."""
+    return teams.openstack.add_address(type_, teams.env.cloud.url.removesuffix("/v3") + path, region, **fields)
+
+
+def errors(*objects, stored=()):
+    given = [Manifest("teams.yaml", number, obj) for number, obj in enumerate(objects)]
+    return {item.path: item.message for item in lint_manifests(given, stored).findings if item.severity == "error"}
 
 
 def add_services(cloud):

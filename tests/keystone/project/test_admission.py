@@ -2,18 +2,10 @@
 
 import pytest
 import yaml
-from tests.keystone.project.harness import entry, manifest
+from tests.keystone.project.harness import KEYSTONE, entry, errors, manifest
 
-from moorage.app.offline.lint import lint_files, lint_manifests
+from moorage.app.offline.lint import lint_files
 from moorage.app.starters import starter_file
-from moorage.runtime.manifests.files import Manifest
-
-KEYSTONE = {"name": "keystone"}
-
-
-def errors(*objects, stored=()):
-    given = [Manifest("teams.yaml", number, obj) for number, obj in enumerate(objects)]
-    return {item.path: item.message for item in lint_manifests(given, stored).findings if item.severity == "error"}
 
 
 @pytest.mark.parametrize(

@@ -1,8 +1,7 @@
 """A project is deleted only once every service has shown that it is empty."""
 
 import pytest
-from tests.keystone.project.harness import PROJECTS, add_services, project
-from tests.keystone.project.test_services import add_region, requests_to
+from tests.keystone.project.harness import PROJECTS, add_region, add_services, project, requests_to
 from tests.keystone.state.harness import directory, open_site
 
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of

@@ -1,8 +1,7 @@
 """Which limit a project gets, and for how long a removed key or volume type is remembered."""
 
 import pytest
-from tests.keystone.project.harness import manifest
-from tests.keystone.project.test_admission import KEYSTONE, errors
+from tests.keystone.project.harness import KEYSTONE, errors, manifest
 
 from moorage.core.outcome import Waiting
 from moorage.keystone.project.services.decide import managed_keys, managed_types, quota_step, removed_keys

@@ -1,16 +1,7 @@
 """Quotas and access to volume types."""
 
 import pytest
-from tests.keystone.project.harness import MEMBER, entry
-
-
-def add_region(teams, type_, path, region="East", **fields):
-    """Register an address on the stub, at which no service runs. Its region sorts before the working one."""
-    return teams.openstack.add_address(type_, teams.env.cloud.url.removesuffix("/v3") + path, region, **fields)
-
-
-def requests_to(teams, path):
-    return [target for _, target, _ in teams.env.cloud.requests if target.startswith(path)]
+from tests.keystone.project.harness import MEMBER, add_region, entry, requests_to
 
 
 async def test_only_listed_keys_are_managed_and_put_back(teams):

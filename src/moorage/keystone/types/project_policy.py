@@ -11,6 +11,6 @@ class ProjectPolicy(Model):
         doc="Further roles that projects may give, beyond those that are known to stay in a project. Removing a role"
         " revokes it. Cloud-wide roles, such as admin, stay refused.",
         max_items=64,
-        list_type="set",
+        list_type="atomic",
         example=["image_publisher"],
     )
