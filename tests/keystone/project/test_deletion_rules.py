@@ -175,8 +175,10 @@ def test_project_that_was_taken_over_is_reported_as_left(status, events):
 
 def test_deleted_project_reports_only_its_deletion():
     deleted = Event("Normal", "ProjectDeleted", "gone")
+    given = state(found=None, events=(deleted,))
+    recorded = given.resource.model_copy(update={"status": Status(project_id="id")})
 
-    assert final_events(state(found=None, events=(deleted,))) == [("Normal", "ProjectDeleted")]
+    assert final_events(replace(given, resource=recorded)) == [("Normal", "ProjectDeleted")]
 
 
 @pytest.mark.parametrize(

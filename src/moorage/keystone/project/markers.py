@@ -5,7 +5,6 @@ They name the resource and not its UID, so that a restored file finds its projec
 
 from collections.abc import Iterator
 from enum import StrEnum
-from functools import lru_cache
 from itertools import batched
 from typing import Final, NamedTuple
 
@@ -57,7 +56,6 @@ class Marker(NamedTuple):
         return tags + [_TEAM + "".join(batch) for batch in batched(sorted(self.team), _DIGESTS_PER_TAG, strict=False)]
 
 
-@lru_cache(maxsize=64)  # a reconcile asks many times
 def marker_of(project: Project) -> Marker | None:
     owner = owner_tag_of(project)
     if not owner:
