@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from aiohttp import web
 
-from moorage.core.meta import Key
+from moorage.core.meta import Key, ResourceType
 from moorage.core.secret import SecretText
 from moorage.kube.client import Client, PatchType, follow
 from moorage.kube.config import Connection
@@ -25,6 +25,7 @@ from moorage.kube.errors import (
     Invalid,
     MethodNotSupported,
     NotFound,
+    NotServed,
     ServerError,
     TooLarge,
     TooManyRequests,
@@ -293,10 +294,68 @@ def test_error_type_follows_code_and_reason() -> None:
         (429, ""): TooManyRequests, (503, ""): ServerError, (418, ""): ApiError,
     }  # fmt: skip
     for (status, reason), expected in table.items():
-        found = error_of(status, {"reason": reason, "message": "m", "details": {"causes": [{"field": "spec.a"}]}})
+        found = error_of(
+            status, {"kind": "Status", "reason": reason, "message": "m", "details": {"causes": [{"field": "spec.a"}]}}
+        )
         assert type(found) is expected
         assert found.causes[0]["field"] == "spec.a"
     assert str(error_of(502, "bad gateway")) == "bad gateway"
+
+
+@pytest.mark.parametrize("status", [400, 403, 404, 409, 422])
+@pytest.mark.parametrize(
+    "body", ["404 page not found", "<html>", "", {"message": "no route", "reason": "AlreadyExists"}]
+)
+def test_a_verdict_needs_a_status_body(status: int, body: Any) -> None:
+    assert type(error_of(status, body)) is ApiError
+
+
+WIDGETS = ResourceType("example.org", "v1", "Widget", "widgets", True)
+DISCOVERY = {
+    "/api/v1": {"resources": [{"name": "configmaps"}]},
+    "/apis": {"groups": [{"name": "example.org", "versions": [{"version": "v1"}]}]},
+    "/apis/example.org/v1": {"resources": [{"name": "widgets"}]},
+}
+
+
+@pytest.mark.parametrize(
+    ("resource", "discovery", "expected"),
+    [
+        (CONFIG_MAPS, DISCOVERY, ApiError),
+        (WIDGETS, DISCOVERY, ApiError),
+        (WIDGETS, {}, ApiError),
+        (WIDGETS, {"/apis": {"status": "ok"}}, ApiError),
+        (WIDGETS, {"/apis": {"groups": []}}, NotServed),
+        (ResourceType("example.org", "v2", "Widget", "widgets", True), DISCOVERY, NotServed),
+        (ResourceType("example.org", "v1", "Gadget", "gadgets", True), DISCOVERY, NotServed),
+    ],
+)
+async def test_page_not_found_counts_only_if_discovery_lacks_the_type(
+    serving: Serving, resource: ResourceType, discovery: dict[str, Any], expected: type[ApiError]
+) -> None:
+    async def handler(request: web.Request) -> web.Response:
+        if request.path in discovery:
+            return web.json_response(discovery[request.path])
+        return web.Response(status=404, text="404 page not found\n")
+
+    async with serving(handler) as client:
+        for request in (client.get(resource, KEY), client.delete(resource, KEY), client.list(resource)):
+            with pytest.raises(ApiError) as raised:
+                await request
+            assert type(raised.value) is expected
+
+
+async def test_missing_object_needs_no_discovery(serving: Serving) -> None:
+    paths: list[str] = []
+
+    async def handler(request: web.Request) -> web.Response:
+        paths.append(request.path)
+        return failure(404, "NotFound", name=KEY.name)
+
+    async with serving(handler) as client:
+        with pytest.raises(NotFound):
+            await client.get(CONFIG_MAPS, KEY)
+    assert len(paths) == 1
 
 
 # --- watches

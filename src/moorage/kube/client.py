@@ -14,7 +14,17 @@ from typing import TYPE_CHECKING, Any, Self, cast, overload
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 
 from .config import Connection
-from .errors import ConnectionFailed, Forbidden, ServerError, TooManyRequests, Unauthorized
+from .discovery import lacks_type
+from .errors import (
+    ApiError,
+    ConnectionFailed,
+    Forbidden,
+    NotFound,
+    NotServed,
+    ServerError,
+    TooManyRequests,
+    Unauthorized,
+)
 from .transport import UNFENCED, Fence, Limits, Request, Transport
 from .watch import Scope, WatchEvent, WatchSilent, WatchTiming, scope, stream, text_lines
 
@@ -314,6 +324,23 @@ class Client:
                 yield line
 
     async def _call(self, request: Request, fence: Fence = UNFENCED) -> Any:
+        """Send a request, and ask discovery about a 404 that names no object.
+
+        For an unknown group, the API server sends the same `404 page not found` as a proxy without a route.
+        """
+        try:
+            return await self._send(request, fence)
+        except ApiError as error:
+            if error.status != 404 or error.details.get("name"):
+                raise
+            if await lacks_type(self._transport, request.path):
+                raise NotServed(404, "NotFound", "the server could not find the requested resource") from None
+            if isinstance(error, NotFound):
+                raise
+
+        return await self._send(request, fence)  # the type may have appeared in between
+
+    async def _send(self, request: Request, fence: Fence) -> Any:
         fence.check()
         self.calls[request.method, request.resource] += 1
         return await self._transport.json(request, fence)

@@ -54,6 +54,10 @@ class NotFound(ApiError):
     """The object, or its type, does not exist."""
 
 
+class NotServed(NotFound):
+    """The type does not exist, as discovery has confirmed."""
+
+
 class MethodNotSupported(ApiError):
     """The resource does not serve this verb."""
 
@@ -98,17 +102,24 @@ _BY_STATUS: dict[int, type[ApiError]] = {
     422: Invalid,
     429: TooManyRequests,
 }
+_VERDICTS = frozenset({400, 403, 404, 409, 422})
+"""Callers act on these, so they count only with the API server's own Status. A proxy can send any of them."""
 
 
 def error_of(status: int, body: Any) -> ApiError:
     """Build the exception for a status of 400 or above. `body` is decoded JSON or plain text."""
     fields: Mapping[str, Any] = body if isinstance(body, Mapping) else {}
-    reason = str(fields.get("reason") or "")
+    is_status = fields.get("kind") == "Status"
+    reason = str(fields.get("reason") or "") if is_status else ""
     message = str(fields.get("message") or (body if isinstance(body, str) else ""))[:4096]
     found = _BY_STATUS.get(status, ServerError if status >= 500 else ApiError)
     if isinstance(body, str) and body.lstrip().startswith("<"):
         message = f"the API server's address returns a web page with status {status}; check it and any proxy before it"
-        found = ApiError if found is NotFound else found  # a proxy's page does not prove that an object is gone
+    elif status in _VERDICTS and not is_status:
+        message = f"the API server's address returns {status} without a Status; check it and any proxy before it"
+
+    if status in _VERDICTS and not is_status:
+        found = ApiError
     elif reason == "AlreadyExists":
         found = AlreadyExists
     elif reason in ("Expired", "Gone"):

@@ -13,7 +13,8 @@ from moorage.core.meta import JsonObject, text_at
 from moorage.core.remote_errors import redact
 from moorage.http.client import Call, Sender
 from moorage.http.errors import HttpError
-from moorage.openstack.identity.errors import InvalidResponse, NotFound, Unreachable, error_of
+from moorage.openstack.identity.errors import NotFound, Unreachable
+from moorage.openstack.identity.judging import content_of
 from moorage.openstack.identity.requests import Caller
 from moorage.openstack.microversions import VERSION_HEADERS
 
@@ -151,7 +152,8 @@ async def request(identity: Caller, server: Sender, method: str, target: str, bo
     """Send one request to a service. Raises IdentityError, whose message calls the service "it"."""
     token = (await identity.own_token()).reveal()
     call = Call(method, target, [("X-Auth-Token", token), *VERSION_HEADERS], None if body is None else wire.dumps(body))
-    label = f"{method} {target.partition('?')[0]}"
+    path = target.partition("?")[0]
+    label = f"{method} {path}"
 
     try:
         response = await server.send(call, TIMEOUT)
@@ -160,11 +162,4 @@ async def request(identity: Caller, server: Sender, method: str, target: str, bo
     except (HttpError, ValueError) as error:
         raise Unreachable(label, redact(f"the connection failed: {error}", [token])) from None
 
-    decoded = wire.loads_or_none(response.body)
-    if response.status >= 400:
-        raise error_of(label, response.status, decoded, [token], "it")
-    if response.status in (202, 204):
-        return {}
-    if response.status >= 300 or not isinstance(decoded, dict):
-        raise InvalidResponse(label, f"its response ({response.status}) is not from its API", response.status)
-    return decoded
+    return content_of(method, path, response.status, wire.loads_or_none(response.body), [token], "it")

@@ -16,7 +16,7 @@ import structlog
 from moorage.core.backoff import Backoff
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 from moorage.kube.client import Client, follow
-from moorage.kube.errors import ApiError, ConnectionFailed, Expired, Forbidden, NotFound
+from moorage.kube.errors import ApiError, ConnectionFailed, Expired, Forbidden, NotServed
 from moorage.kube.watch import WatchEvent, WatchSilent, scope
 
 from .tasks import first_of
@@ -141,14 +141,11 @@ class Reflector:
                         self._take(event)
             except Expired as error:
                 _log.info("watch expired, listing again", resource=self.resource.group_resource, why=error.message)
-            except NotFound as error:
+            except NotServed as error:
                 failures += 1
-                if await self._is_absent():
-                    self._clear()
-                    _resolve(relisted, succeeded=True)
-                    self._log_error(error)
-                else:
-                    self._report(error)
+                self._clear()
+                _resolve(relisted, succeeded=True)
+                self._log_error(error)
             except (ApiError, ConnectionFailed) as error:
                 failures += 1
                 if self.is_optional and isinstance(error, Forbidden):
@@ -174,22 +171,6 @@ class Reflector:
         for key in tuple(self._objects):
             self._remove(key)
         self.synced.set()
-
-    async def _is_absent(self) -> bool:
-        """Ask discovery whether the type is missing, because a 404 could come from a proxy."""
-        group = self.resource.group
-        version = self.resource.version
-        try:
-            if not group:
-                served = await self._client.raw("GET", f"/api/{version}")
-            else:
-                groups = await self._client.raw("GET", "/apis")
-                if not any(item.get("name") == group for item in groups["groups"]):
-                    return True
-                served = await self._client.raw("GET", f"/apis/{group}/{version}")
-            return not any(item.get("name") == self.resource.plural for item in served["resources"])
-        except ApiError, ConnectionFailed, KeyError, TypeError:
-            return False
 
     def _report(self, error: Exception) -> None:
         self._log_error(error)

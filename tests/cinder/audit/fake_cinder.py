@@ -4,7 +4,7 @@ import json
 import uuid
 from datetime import UTC, datetime, timedelta
 
-from tests.fakes.keystone.permissive import FakeKeystone
+from tests.fakes.keystone.permissive import FakeKeystone, error
 
 PREFIX = "/volume"
 PROJECT = "project-id"
@@ -54,7 +54,7 @@ class FakeCinder(FakeKeystone):
             return 200, {"projects": [{"id": PROJECT}]}
         if path.startswith("/projects/"):
             exists = path.removeprefix("/projects/") in self.unlisted_projects
-            return (200, {"project": {}}) if exists else (404, {"error": {"code": 404}})
+            return (200, {"project": {}}) if exists else error(404)
 
         path = path.removeprefix(PREFIX)
         if path == "/volumes/detail":

@@ -46,7 +46,11 @@ def test_paging_survives_a_deleted_marker(fake, cinder):
 
 @pytest.mark.parametrize(
     ("response", "exit_status"),
-    [((403, {"forbidden": {"message": f"no {PASSWORD}"}}), 2), ((503, None), 3), ((200, {"pools": [7]}), 3)],
+    [
+        ((403, {"forbidden": {"code": 403, "message": f"no {PASSWORD}"}}), 2),
+        ((503, None), 3),
+        ((200, {"pools": [7]}), 3),
+    ],
 )
 def test_unseen_pools_never_give_a_clean_report(fake, cinder, response, exit_status):
     answer(fake, "/get_pools", response)

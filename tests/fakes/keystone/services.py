@@ -118,7 +118,7 @@ class Services:
 
         for key, limit in changes.items():
             if key not in self._limits(type_, project) or -1 < limit < used.get(key, 0):
-                return web.json_response({"badRequest": {"code": 400, "message": f"bad {key}"}}, status=400)
+                return _fault(400, "badRequest", f"bad {key}")
 
         self.limits[type_, project] |= changes
         return _quota_response(type_, self._limits(type_, project))
@@ -134,7 +134,9 @@ class Services:
         ((action, body),) = (await request.json()).items()
         pair = (request.match_info["id"], body["project"])
         if (pair in self.access) == (action == "addProjectAccess"):
-            return web.json_response({}, status=409 if pair in self.access else 404)
+            if pair in self.access:
+                return _fault(409, "conflictingRequest", "Volume type access already exists.")
+            return _fault(404, "itemNotFound", "Volume type access not found.")
 
         self.access ^= {pair}
         return web.Response(status=202)
@@ -157,7 +159,7 @@ class Services:
 
     async def _usage(self, request):
         if self.is_cell_down:
-            return web.json_response({"computeFault": {"code": 500, "message": "Unexpected API Error"}}, status=500)
+            return _fault(500, "computeFault", "Unexpected API Error")
 
         names = self.contents["soft-deleted servers", request.match_info["id"]]
         listed = [{"name": name, "state": "soft-delete"} for name in names]
@@ -179,6 +181,11 @@ class Services:
 
     async def _clusters(self, request):
         return web.json_response({"clusters": len(self.contents["clusters", request.query["project_id"]])})
+
+
+def _fault(status, name, message):
+    """An error in the format of Cinder and Nova."""
+    return web.json_response({name: {"code": status, "message": message}}, status=status)
 
 
 def _quota_response(type_, quota):

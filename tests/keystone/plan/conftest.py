@@ -8,7 +8,7 @@ from moorage.app.plan.resources import load
 from moorage.app.plan.simulation import simulate
 from moorage.app.plan.transport import Reader
 from moorage.openstack.cloud_session import json_of
-from moorage.openstack.identity.errors import error_of
+from moorage.openstack.identity.judging import error_of
 from moorage.runtime.manifests.files import Manifest
 
 TOKEN = {"user": {"id": "reader"}, "system": {"all": True}}

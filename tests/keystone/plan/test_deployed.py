@@ -24,7 +24,7 @@ from moorage.keystone.addresses import internal_endpoint
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.resources import SECRETS
 from moorage.openstack.cloud_session import json_of
-from moorage.openstack.identity.errors import error_of
+from moorage.openstack.identity.judging import error_of
 from moorage.runtime.manifests.files import Manifest
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Support for InfluxDB")]

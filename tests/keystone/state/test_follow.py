@@ -17,7 +17,7 @@ from moorage.core.errors import ExternalError, InputError, RefusedError
 from moorage.core.pause import PAUSE
 from moorage.keystone.access.api import Api
 from moorage.keystone.types.backend import RECLAIM
-from moorage.openstack.identity.errors import error_of
+from moorage.openstack.identity.errors import Forbidden
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Support for InfluxDB")]
 
@@ -237,7 +237,7 @@ async def test_deleted_record_is_reclaimed_once(site):
 
 
 async def test_refused_record_names_the_scope(site):
-    forbidden = error_of("GET /services", 403, {}, ())
+    forbidden = Forbidden("GET /services", "Keystone answered 403", 403)
 
     with patch.object(Api, "read_list", side_effect=forbidden), pytest.raises(ExternalError) as refused:
         await site.apply(directory())

@@ -18,6 +18,7 @@ from moorage.openstack.identity.errors import (
     IdentityError,
     InvalidResponse,
     NotFound,
+    ProxyError,
     Refused,
     ServerFailed,
     Unauthorized,
@@ -188,7 +189,9 @@ async def test_ids_are_quoted(stub: StubKeystone, identity: ClientFactory) -> No
     assert stub.requests[-1][1] == "/v3/domains/..%2Fusers"
 
 
-@pytest.mark.parametrize(("status", "kind"), [(400, Refused), (429, Refused), (500, ServerFailed), (503, ServerFailed)])
+@pytest.mark.parametrize(
+    ("status", "kind"), [(400, Refused), (429, ProxyError), (500, ServerFailed), (503, ProxyError)]
+)
 async def test_other_errors_are_typed(
     stub: StubKeystone, identity: ClientFactory, status: int, kind: type[IdentityError]
 ) -> None:

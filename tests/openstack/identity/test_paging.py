@@ -6,7 +6,8 @@ import pytest
 
 from moorage.keystone.backend.reconcile.roles.binds import may_be_failed_bind
 from moorage.openstack.identity.all_assignments import read_all_assignments
-from moorage.openstack.identity.errors import ServerFailed, error_of
+from moorage.openstack.identity.errors import ServerFailed
+from moorage.openstack.identity.judging import error_of
 from moorage.openstack.identity.paging import read_list
 
 MAX_DB_LIMIT = 10
@@ -87,4 +88,7 @@ def test_one_failed_scope_fails_the_whole_list():
     [("Number of User/Group entities returned by LDAP exceeded size limit.", False), ("An unexpected error", True)],
 )
 def test_size_limit_is_no_failed_bind(message, counts):
-    assert may_be_failed_bind(error_of("GET /groups", 500, {"error": {"message": message}}, ())) == counts
+    assert (
+        may_be_failed_bind(error_of("GET /groups", 500, {"error": {"code": 500, "title": "x", "message": message}}, ()))
+        == counts
+    )

@@ -42,11 +42,13 @@ REQUEST = "PUT /api/x"
         (404, "image_not_found", NotFound),
         (400, "client_id_already_exists", AlreadyExists),
         (400, "already_in_use", AlreadyExists),
-        (409, "", AlreadyExists),
+        (409, "taken", AlreadyExists),
+        (409, "", InvalidResponse),
         (404, "validation_failed", Refused),
         (400, "invalid_request_body", Refused),
         (418, "brewing", Refused),
-        (413, "", Refused),
+        (413, "", InvalidResponse),
+        (403, "", InvalidResponse),
         (400, "not_signed_in", Unauthorized),
         (401, "", Unauthorized),
         (404, "forbidden", Forbidden),
@@ -66,15 +68,20 @@ REQUEST = "PUT /api/x"
     ],
 )
 def test_the_code_decides_before_the_status(status: int, code: str, kind: type[PocketIDError]) -> None:
-    error = error_of(REQUEST, status, {"error": "said", "code": code} if code else None)
+    error = error_of(REQUEST, status, {"error": "said", "code": code, "request_id": "1"} if code else None)
     assert type(error) is kind
     assert error.status == status
+
+
+@pytest.mark.parametrize(("status", "code"), [(404, "not_found"), (409, "already_in_use"), (403, "forbidden")])
+def test_a_gateways_json_is_no_envelope(status: int, code: str) -> None:
+    assert type(error_of(REQUEST, status, {"error": "No route", "code": code})) is InvalidResponse
 
 
 def test_a_refused_logo_field_is_a_refused_logo() -> None:
     def refusal(*fields: str) -> PocketIDError:
         listed = [{"field": name, "code": "invalid_value"} for name in fields]
-        return error_of(REQUEST, 400, {"code": "validation_failed", "details": {"fields": listed}})
+        return error_of(REQUEST, 400, {"code": "validation_failed", "request_id": "1", "details": {"fields": listed}})
 
     assert type(refusal("logoUrl")) is LogoRefused
     assert type(refusal("darkLogoUrl")) is LogoRefused
@@ -88,7 +95,9 @@ def test_message_has_only_field_names_and_codes() -> None:
         {"field": "a b"},
         5,
     ]
-    error = error_of(REQUEST, 400, {"error": "x", "code": "validation_failed", "details": {"fields": fields}})
+    error = error_of(
+        REQUEST, 400, {"error": "x", "code": "validation_failed", "request_id": "1", "details": {"fields": fields}}
+    )
     assert isinstance(error, Refused)
     assert error.fields == (FieldFault("callbackURLs[0]", "callback_url_pattern"), FieldFault("?", "?"))
     assert (

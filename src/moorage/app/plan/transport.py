@@ -16,6 +16,7 @@ from moorage.http.client import Call, Sender
 from moorage.http.endpoint import Response
 from moorage.keystone.backend.reconcile.roles.lookup import NAME_TTL
 from moorage.openstack.identity.errors import IdentityError, NotFound
+from moorage.openstack.identity.judging import has_no_content
 from moorage.openstack.identity.requests import quoted
 
 Query = Mapping[str, str]
@@ -127,7 +128,7 @@ class Transport(ABC):
         else:
             response = self.write(call.method, path, body)
             self.writes += 1
-        return Response(200, {}, wire.dumps(response))
+        return Response(204 if has_no_content(call.method, path) else 200, {}, wire.dumps(response))
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterator, Mapping
-from typing import Any, Final
+from typing import Final
 from urllib.parse import urlsplit
 
 from keystoneauth1 import exceptions
@@ -10,8 +10,10 @@ from openstack.config.cloud_region import CloudRegion
 
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
-from moorage.core.remote_errors import RemoteError, redact
+from moorage.core.remote_errors import RemoteError
 from moorage.openstack.cloud_session import CloudSession, json_of
+from moorage.openstack.identity.errors import NotFound
+from moorage.openstack.identity.judging import content_of
 
 MICROVERSION: Final = "3.64"
 """Wallaby's. It is the first that shows which volumes share an encryption key."""
@@ -50,15 +52,7 @@ class VolumeApi(CloudSession):
     def get(self, path: str, query: Mapping[str, str] | None = None, *, version: str = MICROVERSION) -> JsonObject:
         headers = {"OpenStack-API-Version": f"volume {version}"}
         response = self._send_with_token("GET", path, params=query, headers=headers)
-        status = response.status_code
-        body = json_of(response)
-
-        if status >= 400:
-            message = redact(_message_of(body), self._secrets_of(response))
-            raise RemoteError(f"GET {path}", f"Cinder answered {status}" + (f": {message}" if message else ""), status)
-        if status != 200 or not isinstance(body, dict):
-            raise RemoteError(f"GET {path}", f"the response ({status}) is not from the Block Storage API", status)
-        return body
+        return content_of("GET", path, response.status_code, json_of(response), self._secrets_of(response), "Cinder")
 
     def items(self, path: str, collection: str, query: Mapping[str, str]) -> Iterator[JsonObject]:
         """Yield a whole list, and keep only one page in memory."""
@@ -84,8 +78,8 @@ class VolumeApi(CloudSession):
         while True:
             try:
                 return self.get(path, {**query, "marker": markers.pop()})
-            except RemoteError as error:
-                if error.status != 404 or not markers:
+            except NotFound:
+                if not markers:
                     raise
 
     def _endpoint(self, region: CloudRegion) -> str:
@@ -105,12 +99,3 @@ class VolumeApi(CloudSession):
 
         url = url.rstrip("/")
         return url if re.search(r"/v3(/|$)", urlsplit(url).path) else f"{url}/v3"
-
-
-def _message_of(body: Any) -> str:
-    """Return the message in an error response, or "".
-
-    Cinder names the body's only key after the status, such as `itemNotFound`.
-    """
-    faults = body.values() if isinstance(body, dict) else ()
-    return next((str(fault["message"]) for fault in faults if isinstance(fault, dict) and "message" in fault), "")

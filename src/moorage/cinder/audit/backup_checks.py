@@ -8,6 +8,7 @@ from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject
 from moorage.core.remote_errors import RemoteError
 from moorage.openstack.audit.findings import Finding, Gap, Repair
+from moorage.openstack.identity.errors import NotFound
 
 from . import findings
 from .backups import Backup, Target
@@ -72,10 +73,8 @@ def backup_faults(target: Target) -> Iterator[Finding]:
 def _listing(collector: Collector) -> list[JsonObject] | None:
     try:
         return list(list_entries(collector, HOST).values())
-    except RemoteError as error:
-        if error.status == 404:  # an unpatched API knows no such host
-            return None
-        raise
+    except NotFound:  # an unpatched API knows no such host
+        return None
 
 
 def _has_no_backups(collector: Collector) -> bool:

@@ -13,6 +13,7 @@ from moorage.core.errors import MoorageError, TransportError
 from moorage.core.meta import JsonObject
 from moorage.core.remote_errors import RemoteError
 from moorage.openstack.audit.findings import Gap, failure_of
+from moorage.openstack.identity.errors import Forbidden, NotFound, ServerFailed
 
 from .api import VolumeApi
 from .snapshot import STARTED_AT, VOLUME_BINARY, Pool, Service, Snapshot, Usage, VolumeType
@@ -43,7 +44,7 @@ class Collector:
             if self.api.requests == 1 and not error.status:
                 fix = "Check that cinder-api is running, or choose another interface in clouds.yaml"
                 raise TransportError(f"Cinder at {self.api.url}", error.why, fix) from None
-            self.snapshot.gaps.append(Gap("forbidden" if error.status == 403 else "failed", part, error.why))
+            self.snapshot.gaps.append(Gap("forbidden" if isinstance(error, Forbidden) else "failed", part, error.why))
         except KeyError, TypeError, ValueError, AttributeError:
             self.snapshot.gaps.append(Gap("failed", part, "the response is not from the Block Storage API"))
 
@@ -102,10 +103,8 @@ class Collector:
     def default_type(self) -> VolumeType | None:
         try:
             return type_from(self.api.get("/types/default")["volume_type"])
-        except RemoteError as error:
-            if error.status in (404, 500):  # Cinder reports a wrong default_volume_type as its own failure
-                return None
-            raise
+        except NotFound, ServerFailed:  # Cinder reports a wrong default_volume_type as its own failure
+            return None
 
     def failure(self) -> MoorageError | None:
         return failure_of(self.snapshot.gaps, "Use an account with the admin role on a project")
@@ -116,7 +115,7 @@ class Collector:
         Cinder does not refuse other users. It gives them a shorter list, which would look healthy.
         """
         if not self._is_admin:
-            raise RemoteError("GET /volumes/detail", f"Cinder shows {hidden} only to an administrator", 403)
+            raise Forbidden("GET /volumes/detail", f"Cinder shows {hidden} only to an administrator", 403)
 
     @cached_property
     def _is_admin(self) -> bool:

@@ -2,6 +2,7 @@
 
 import operator
 import re
+from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
@@ -10,10 +11,11 @@ from moorage.core.errors import InputError
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
-from moorage.core.remote_errors import RemoteError
 from moorage.core.spelling import did_you_mean
 from moorage.core.timestamps import format_timestamp
 from moorage.openstack.audit.findings import Finding, Gap, Repair
+from moorage.openstack.identity.errors import NotFound
+from moorage.openstack.identity.paging import items_in
 
 from . import checks, findings, image_checks
 from .collect import ALL_PROJECTS, Collector, shows_internals, time_from, volume_from
@@ -201,13 +203,11 @@ def _find_type(collector: Collector, name: str | None) -> VolumeType | None:
 
 def _find_volume(collector: Collector, name_or_id: str) -> JsonObject:
     if _ID.fullmatch(name_or_id):
-        try:
+        with suppress(NotFound):
             return dict(collector.api.get(f"/volumes/{name_or_id}")["volume"])
-        except RemoteError as error:
-            if error.status != 404:
-                raise
 
-    listed = collector.api.get("/volumes/detail", ALL_PROJECTS | {"name": name_or_id}).get("volumes", ())
+    path = "/volumes/detail"
+    listed = items_in(collector.api.get(path, ALL_PROJECTS | {"name": name_or_id}), path, "volumes")
     found = [item for item in listed if not volume_from(item).is_temporary]
     if len(found) == 1:
         return dict(found[0])

@@ -4,10 +4,11 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 from urllib.parse import quote
 
-from moorage.core.meta import JsonObject, value_at
-from moorage.core.remote_errors import RemoteError
+from moorage.core.meta import JsonObject
 from moorage.openstack.audit.findings import Finding, Repair
 from moorage.openstack.cloud_session import CloudSession, json_of
+from moorage.openstack.identity.errors import NotFound
+from moorage.openstack.identity.judging import content_of
 from moorage.openstack.identity.paging import read_list
 
 from . import findings
@@ -24,20 +25,12 @@ _OWNER_FIELDS: Final = {
 class _Keystone(CloudSession):
     def get(self, path: str, query: Mapping[str, str]) -> JsonObject:
         response = self._send_with_token("GET", path, params=query)
-        body = json_of(response)
-        if response.status_code == 200 and isinstance(body, dict):
-            return body
-
-        is_from_proxy = response.status_code == 404 and value_at(body, "error", "code") != 404
-        status = 502 if is_from_proxy else response.status_code
-        raise RemoteError(f"GET {path}", f"Keystone answered {response.status_code}", status)
+        return content_of("GET", path, response.status_code, json_of(response), self._secrets_of(response))
 
     def is_deleted(self, project: str) -> bool:
         try:
             self.get(f"/projects/{quote(project, safe='')}", {})
-        except RemoteError as error:
-            if error.status != 404:
-                raise
+        except NotFound:
             return True
         return False
 

@@ -46,9 +46,7 @@ class Groups:
         async with self._guard():
             try:
                 body = await self._client.call("GET", f"/users/{quoted(user_id)}/groups")
-            except NotFound as error:
-                if not error.is_keystones:
-                    raise
+            except NotFound:
                 return []
 
             return _Memberships.model_validate(body).groups if is_complete(body) else None

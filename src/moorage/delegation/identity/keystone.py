@@ -135,10 +135,8 @@ class Keystone:
             async with self._request():
                 try:
                     body = await self.client.call("GET", "/auth/tokens", params=[("nocatalog", "1")], subject=token)
-                except NotFound as error:
-                    if error.is_keystones:
-                        return None
-                    raise
+                except NotFound:
+                    return None
                 return KeystoneToken.model_validate(body.get("token"))
 
         return await self._reads.read(("token", token), fetch) if TOKEN_SYNTAX.fullmatch(token) else None
@@ -210,8 +208,7 @@ class Keystone:
                 try:
                     body = await self.client.call("GET", f"{collection}/{quoted(object_id)}")
                 except NotFound as error:
-                    # Keystone names the missing ID, or for a directory user the ID in the directory. Any other 404
-                    # comes from something like a proxy without a route.
+                    # Keystone names the missing ID, or for a directory user the ID in the directory.
                     if object_id in error.why or _reports_missing(error, member):
                         return None
                     raise
@@ -245,7 +242,7 @@ class Keystone:
 
 def _reports_missing(error: NotFound, member: str) -> bool:
     # Keystone's errors have no code for the kind of resource.
-    return error.is_keystones and f"Could not find {member}:" in error.why
+    return f"Could not find {member}:" in error.why
 
 
 async def require_domain(keystone: Keystone, domain_id: str) -> None:

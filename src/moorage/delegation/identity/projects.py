@@ -51,9 +51,7 @@ class EndpointFilter:
         async with self._guard():
             try:
                 body = await self._client.call("GET", f"/OS-EP-FILTER/projects/{quoted(project_id)}/endpoints")
-            except NotFound as error:
-                if not error.is_keystones:
-                    raise
+            except NotFound:
                 return []
 
             return _EndpointList.model_validate(body).endpoints
@@ -80,18 +78,14 @@ class Projects:
         async with self._guard():
             try:
                 return await self._client.call("GET", f"/projects/{quoted(project_id)}")
-            except NotFound as error:
-                if not error.is_keystones:
-                    raise
+            except NotFound:
                 raise not_found("project") from None
 
     async def search(self, filters: Mapping[str, str]) -> list[JsonObject]:
         async with self._guard():
             try:
                 return await self._client.pages("/projects", "projects", filters)
-            except Forbidden as error:
-                if not error.is_keystones:
-                    raise
+            except Forbidden:
                 raise forbidden(
                     "the delegation service's account is denied identity:list_projects; use the project's ID"
                 ) from None

@@ -1,14 +1,24 @@
 """Send a command's requests to Keystone, with the credentials of clouds.yaml or the OS_* variables."""
 
 from collections.abc import Mapping
+from functools import partial
 from typing import Final
 
 from openstack.config.cloud_region import CloudRegion
+from requests import Response
 
 from moorage.core.meta import JsonObject
 from moorage.openstack.cloud_session import CloudSession, is_absolute, json_of
 from moorage.openstack.clouds import ca_file
-from moorage.openstack.identity.errors import InvalidResponse, Unreachable, error_of
+from moorage.openstack.identity.errors import Unreachable
+from moorage.openstack.identity.judging import (
+    CONTROL_PATH,
+    content_of,
+    crash_of,
+    is_keystone_working,
+    is_own_error,
+    may_hide_crash,
+)
 from moorage.openstack.identity.paging import Listing, read_list
 from moorage.openstack.microversions import VERSION_HEADERS
 
@@ -34,21 +44,20 @@ class Api(CloudSession):
     def call(
         self, method: str, path: str, *, query: Mapping[str, str] | None = None, body: JsonObject | None = None
     ) -> JsonObject:
-        headers = dict(VERSION_HEADERS if is_absolute(path) else ())
-        response = self._send_with_token(method, path, params=query, json=body, headers=headers)
+        if is_absolute(path):
+            response = self._send_with_token(method, path, params=query, json=body, headers=dict(VERSION_HEADERS))
+            return content_of(method, path, response.status_code, json_of(response), self._secrets_of(response), "it")
 
-        request = f"{method} {path}"
-        status = response.status_code
-        decoded = json_of(response)
-        if status >= 400:
-            raise error_of(
-                request, status, decoded, self._secrets_of(response), "it" if is_absolute(path) else "Keystone"
-            )
-        if status in (202, 204):
-            return {}
-        if status >= 300 or not isinstance(decoded, dict):
-            raise InvalidResponse(request, f"the response ({status}) is not from the Identity API", status)
-        return decoded
+        send = partial(self._send_with_token, method, path, params=query, json=body)
+        response = send()
+        if _may_hide_crash(method, response):
+            response = send()
+        if _may_hide_crash(method, response):
+            control = self._send_with_token("GET", CONTROL_PATH)
+            if is_keystone_working(control.status_code, json_of(control)):
+                raise crash_of(method, path, response.status_code)
+
+        return content_of(method, path, response.status_code, json_of(response), self._secrets_of(response))
 
     def anonymous_status(self, path: str, headers: Mapping[str, str], body: JsonObject | None) -> int:
         """POST without a token and return the status.
@@ -59,7 +68,7 @@ class Api(CloudSession):
             "POST", path, json=body, headers=dict(headers), authenticated=False, timeout=_ANONYMOUS_TIMEOUT
         )
         status = response.status_code
-        return status if error_of(path, status, json_of(response), ()).is_keystones else 0
+        return status if is_own_error(status, json_of(response)) else 0
 
     def auth_methods(self) -> list[str] | None:
         """Return Keystone's `[auth] methods`, or None if the response does not list them.
@@ -78,7 +87,7 @@ class Api(CloudSession):
         Keystone names `insecure_debug` when it explains a refusal. The request names no account, so none can be locked.
         """
         response = self._send("GET", "/auth/projects", authenticated=False, timeout=_ANONYMOUS_TIMEOUT)
-        if response.status_code != 401 or not error_of("", 401, json_of(response), ()).is_keystones:
+        if response.status_code != 401 or not is_own_error(401, json_of(response)):
             return None
         return "insecure_debug" in response.text
 
@@ -88,3 +97,7 @@ class Api(CloudSession):
 
     def _unreachable(self, request: str, why: str) -> Unreachable:
         return Unreachable(request, why)
+
+
+def _may_hide_crash(method: str, response: Response) -> bool:
+    return response.status_code >= 500 and may_hide_crash(method, response.status_code, json_of(response))

@@ -136,9 +136,7 @@ class Reader:
 def read_account(api: Api, id: str) -> Account:
     try:
         user = member(api.get(f"/users/{quoted(id)}"), "user", "id", "domain_id")
-    except NotFound as error:
-        if not error.is_keystones:
-            raise
+    except NotFound:
         return Account(id, Source.MISSING)
 
     account = account_of(user)

@@ -16,7 +16,14 @@ from moorage.keystone.mapping.direct_roles import direct_role, user_queries
 from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.all_assignments import ASSIGNMENTS, may_be_too_long, merged, read_scope_queries
 from moorage.openstack.identity.directory import enabled_is_text, is_mapped_id
-from moorage.openstack.identity.errors import Forbidden, IdentityError, NotFound, ServerFailed, Unreachable
+from moorage.openstack.identity.errors import (
+    Forbidden,
+    GatewayTimeout,
+    IdentityError,
+    NotFound,
+    ServerFailed,
+    Unreachable,
+)
 from moorage.openstack.identity.requests import member, quoted
 
 from .canary import MAPPINGS, PROVIDERS, is_canary_mapping, is_canary_provider
@@ -232,7 +239,7 @@ class _Reader:
             query = {"domain_id": group.domain_id, "name": group.name}
             return bool(self._api.read_list("/groups", "groups", query).items)
         try:
-            return bool(self._api.get(f"/groups/{quoted(group.id)}"))
+            return bool(member(self._api.get(f"/groups/{quoted(group.id)}"), "group"))
         except NotFound:
             return False
 
@@ -470,7 +477,7 @@ class _Reader:
     def _remembering_failure(self, domain: str | None) -> Iterator[None]:
         try:
             yield
-        except Unreachable, ServerFailed:
+        except Unreachable, ServerFailed, GatewayTimeout:
             if domain is not None:
                 self._failed_domains.add(domain)
             raise

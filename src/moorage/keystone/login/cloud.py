@@ -28,7 +28,7 @@ async def read_keystone_user(
         return KeystoneUser(domain_enabled=domain.enabled if domain else None)
 
     try:
-        users = await first_page(identity, "/users", "users", {"domain_id": domain.id, "name": name})
+        users = await identity.first_page("/users", "users", {"domain_id": domain.id, "name": name})
     except IdentityError as error:
         return _failed_lookup(error)
     user = next((item for item in users if is_mapped_id(str(item.get("id")))), None)
@@ -51,13 +51,12 @@ def _failed_lookup(error: IdentityError) -> NoAnswer:
     Keystone has just responded to another request, so if it never completes this one, the directory search is the
     cause.
     """
-    is_server_error = isinstance(error, ServerFailed) and error.is_keystones
     is_dropped = isinstance(error, Unreachable) and not isinstance(error, NotConnected)
-    return NoAnswer(str(error), breaks_logins=is_server_error or is_dropped)
+    return NoAnswer(str(error), breaks_logins=isinstance(error, ServerFailed) or is_dropped)
 
 
 async def read_access(identity: Identity, domain: str, user: str, project: str, outer_groups: Sequence[str]) -> Access:
-    memberships = await first_page(identity, f"/users/{quoted(user)}/groups", "groups", {})
+    memberships = await identity.first_page(f"/users/{quoted(user)}/groups", "groups", {})
     names = {str(item.get("id")): str(item.get("name")) for item in memberships}
     groups = list(names.values())
     assignments = await read_assignments(identity, {"user.id": user, "effective": "true"}, names)
@@ -119,9 +118,3 @@ def _assignment(item: JsonObject) -> Assignment:
     if domain := scope.get("domain"):
         return Assignment(role, f"domain {domain.get('name')}")
     return Assignment(role, "the system")
-
-
-async def first_page(identity: Identity, path: str, collection: str, query: dict[str, str]) -> list[JsonObject]:
-    """Request one page. Keystone cannot page through a directory."""
-    response = await identity.call("GET", path, params=list(query.items()))
-    return [item for item in response.get(collection) or () if isinstance(item, dict)]

@@ -81,8 +81,8 @@ def _read_groups(reading: Reading, facts: Facts) -> set[str]:
         group = reading.find("group", id)
         try:
             return group, reading.members(_members_of(group), id) if group else []
-        except NotFound as error:
-            if not (error.is_keystones and is_mapped_id(id)):
+        except NotFound:
+            if not is_mapped_id(id):
                 raise
             unlisted.add(id)
             return group, []

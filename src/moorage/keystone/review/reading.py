@@ -10,7 +10,7 @@ from moorage.keystone.access.api import Api
 from moorage.keystone.access.reader import Reader, recording
 from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.directory import is_mapped_id
-from moorage.openstack.identity.errors import NotFound, ServerFailed, Unreachable
+from moorage.openstack.identity.errors import GatewayTimeout, NotFound, ServerFailed, Unreachable
 from moorage.openstack.identity.requests import member, quoted
 from moorage.progress import tracked
 
@@ -37,10 +37,8 @@ class Reading(Reader):
         """Return a group or a role, which is empty if Keystone says that it does not exist."""
         try:
             return member(self.api.get(f"/{kind}s/{quoted(id)}"), kind, "id")
-        except NotFound as error:
-            if error.is_keystones:
-                return {}
-            raise
+        except NotFound:
+            return {}
 
     def each[Value](
         self, what: str, ids: Sequence[str], read: Callable[[str], Value], *, is_proven: bool = False
@@ -61,7 +59,7 @@ class Reading(Reader):
             with recording(self.gaps, f"{what} {id}"):
                 try:
                     found[id] = read(id)
-                except ServerFailed, Unreachable:
+                except ServerFailed, Unreachable, GatewayTimeout:
                     self._directory_fails |= is_mapped_id(id)
                     raise
 

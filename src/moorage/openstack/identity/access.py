@@ -74,8 +74,8 @@ class Access:
 
     async def directory_groups(self, domain: str, name: str) -> list[str]:
         """Return the ID of each group that the domain's directory finds by this name, which need not be unique."""
-        response = await self._caller.call("GET", "/groups", params=[("domain_id", domain), ("name", name)])
-        ids = [str(item.get("id")) for item in response.get("groups") or () if isinstance(item, dict)]
+        groups = await self._caller.first_page("/groups", "groups", {"domain_id": domain, "name": name})
+        ids = [str(item.get("id")) for item in groups]
         return [id for id in ids if is_mapped_id(id)]
 
     async def create_group(self, domain: str, name: str, description: str | None) -> str:

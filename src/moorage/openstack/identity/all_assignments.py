@@ -11,14 +11,15 @@ from typing import Final
 
 from moorage.core.meta import JsonObject
 
-from .errors import IdentityError, IncompleteList, ListTooLong, NotConnected, ServerFailed, Unreachable
+from .errors import GatewayTimeout, IdentityError, IncompleteList, ListTooLong, NotConnected, ServerFailed, Unreachable
 from .paging import Get, read_list
 
 ASSIGNMENTS: Final = "/role_assignments"
 
 
 def may_be_too_long(error: IdentityError) -> bool:
-    return isinstance(error, ListTooLong | ServerFailed | Unreachable) and not isinstance(error, NotConnected)
+    has_failed = isinstance(error, ListTooLong | ServerFailed | Unreachable | GatewayTimeout)
+    return has_failed and not isinstance(error, NotConnected)
 
 
 def scope_queries(domains: Iterable[JsonObject], projects: Iterable[JsonObject]) -> list[dict[str, str]]:

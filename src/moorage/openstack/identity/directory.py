@@ -85,7 +85,7 @@ class Directory:
         await self._caller.call("DELETE", _config_path(domain))
 
     async def users(self, domain: str, name: str) -> list[User]:
-        return _users(await self._caller.call("GET", "/users", params=[("domain_id", domain), ("name", name)]))
+        return await self._users("/users", {"domain_id": domain, "name": name})
 
     async def sample(self, domain: str, *, prefix: str = "", only_enabled: bool = False) -> list[User]:
         """Return some of the users whose names start with `prefix`. Keystone reads them all from a directory.
@@ -95,28 +95,28 @@ class Directory:
         Raises:
             ListTooLong: too many users match.
         """
-        params = [("domain_id", domain), ("limit", str(_SAMPLE))]
+        query = {"domain_id": domain, "limit": str(_SAMPLE)}
         if prefix:
-            params.append(("name__istartswith", prefix))  # Keystone passes only case-insensitive filters on to LDAP
+            query["name__istartswith"] = prefix  # Keystone passes only case-insensitive filters on to LDAP
         if only_enabled:
-            params.append(("enabled", "true"))
-        return _users(await self._caller.call("GET", "/users", params=params))
+            query["enabled"] = "true"
+        return await self._users("/users", query)
 
     async def members(self, group: str) -> list[User]:
         """List a group's members. Keystone searches the directory once for each member."""
-        return _users(await self._caller.call("GET", f"/groups/{quoted(group)}/users"))
+        return await self._users(f"/groups/{quoted(group)}/users", {})
 
     async def group_names(self, user: str) -> list[str]:
         groups = await self._caller.pages(f"/users/{quoted(user)}/groups", "groups", {})
         return [str(item.get("name")) for item in groups]
 
+    async def _users(self, path: str, query: dict[str, str]) -> list[User]:
+        return [_user(item) for item in await self._caller.first_page(path, "users", query)]
 
-def _users(response: JsonObject) -> list[User]:
-    return [
-        User(str(item.get("id")), str(item.get("name") or ""), enabled_is_text(item), bool(item.get("enabled", True)))
-        for item in response.get("users") or ()
-        if isinstance(item, dict)
-    ]
+
+def _user(item: JsonObject) -> User:
+    is_enabled = bool(item.get("enabled", True))
+    return User(str(item.get("id")), str(item.get("name") or ""), enabled_is_text(item), is_enabled)
 
 
 def _config_path(domain: str) -> str:

@@ -41,7 +41,7 @@ type ListQueries = Generator[Mapping[str, str], JsonObject, Listing]
 
 def read_list(get: Get, path: str, collection: str, query: Mapping[str, str]) -> Listing:
     """Read as much of a list as Keystone returns, with a blocking `get`."""
-    queries = list_queries(path, query, lambda page: _items(path, page, collection))
+    queries = list_queries(path, query, lambda page: items_in(page, path, collection))
     try:
         query = next(queries)
         while True:
@@ -83,7 +83,8 @@ def list_queries(path: str, query: Mapping[str, str], items_of: ItemsOf) -> List
     return Listing([*found.values()], is_complete=False)
 
 
-def _items(path: str, page: JsonObject, collection: str) -> list[JsonObject]:
+def items_in(page: JsonObject, path: str, collection: str) -> list[JsonObject]:
+    """Return a response's list. Raises InvalidResponse if it has none, because a proxy's JSON is no empty list."""
     items = page.get(collection)
     if not isinstance(items, list) or not all(isinstance(item, dict) for item in items):
         raise InvalidResponse(f"GET {path}", f"the response contains no {collection}")

@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from functools import partial
 from typing import Any, Final
 from urllib.parse import quote, urlencode
 
@@ -25,12 +26,13 @@ from .errors import (
     InvalidResponse,
     ListTooLong,
     NotConnected,
+    NotFound,
     Unauthorized,
     Unreachable,
     Untrusted,
-    error_of,
 )
-from .paging import Listing, list_queries
+from .judging import CONTROL_PATH, content_of, crash_of, error_of, is_keystone_working, is_own_error, may_hide_crash
+from .paging import Listing, items_in, list_queries
 from .tokens import Login, Token, Tokens
 
 TIMEOUT: Final = 20.0
@@ -100,7 +102,7 @@ class Caller:
         Raises:
             IncompleteList: Keystone truncates the list and offers no way to read the rest.
         """
-        queries = list_queries(path, query, lambda page: _items(page, collection))
+        queries = list_queries(path, query, lambda page: items_in(page, path, collection))
         try:
             query = next(queries)
             while True:
@@ -113,6 +115,10 @@ class Caller:
         raise IncompleteList(
             f"GET {path}", "Keystone truncates this list; unset list_limit or raise max_db_limit in keystone.conf"
         )
+
+    async def first_page(self, path: str, collection: str, query: Mapping[str, str]) -> list[JsonObject]:
+        """Return the items of a single response. Keystone cannot page through a directory."""
+        return items_in(await self.call("GET", path, params=list(query.items())), path, collection)
 
     async def call(
         self,
@@ -127,28 +133,24 @@ class Caller:
 
         Raises IdentityError if the request fails.
         """
+        send = partial(self._send, method, path, params=params, body=body, subject=subject)
         token = await self._token()
-        response = await self._send(method, path, token=token, params=params, body=body, subject=subject)
+        response = await send(token=token)
         if response.status == 401 or _is_token_orphaned(token, path, response):
             self._tokens.drop(self._login, token)
             token = await self._token()
-            response = await self._send(method, path, token=token, params=params, body=body, subject=subject)
+            response = await send(token=token)
+
+        if may_hide_crash(method, response.status, response.body):
+            response = await send(token=token)
+        if may_hide_crash(method, response.status, response.body):
+            control = await self._send("GET", CONTROL_PATH, token=token)
+            if is_keystone_working(control.status, control.body):
+                raise crash_of(method, path, response.status)
 
         if _is_token_orphaned(token, path, response):
             raise Unauthorized(f"{method} {path}", "Keystone cannot find the administrator or project admin", 404)
-
-        if response.status >= 400:
-            raise error_of(f"{method} {path}", response.status, response.body, (*self._secrets(token), subject))
-        if response.status >= 300:
-            raise InvalidResponse(
-                f"{method} {path}", f"Keystone responded with a redirect ({response.status})", response.status
-            )
-        if response.status == 204:
-            return {}
-        if not isinstance(response.body, dict):
-            raise InvalidResponse(f"{method} {path}", "the response is not a JSON object", response.status)
-
-        return response.body
+        return content_of(method, path, response.status, response.body, (*self._secrets(token), subject))
 
     async def _send(
         self,
@@ -206,10 +208,11 @@ class Caller:
     async def _log_in(self) -> Token:
         response = await self._send("POST", "/auth/tokens", body=self._credentials())
         request = "login at Keystone"
-        if response.status == 404:  # callers would take NotFound to mean that their resource is gone
-            raise InvalidResponse(request, "Keystone answered 404", 404)
         if response.status >= 400:
-            raise error_of(request, response.status, response.body, self._secrets(None))
+            error = error_of(request, response.status, response.body, self._secrets(None))
+            # Callers would take NotFound to mean that their object is gone.
+            raise InvalidResponse(request, error.why, 404) if isinstance(error, NotFound) else error
+
         text = response.headers.get("x-subject-token")
         if response.status != 201 or not text:
             raise InvalidResponse(request, f"the response ({response.status}) contains no token", response.status)
@@ -253,8 +256,8 @@ def member(response: JsonObject, name: str, *required: str) -> JsonObject:
     return item
 
 
-def _items(page: JsonObject, collection: str) -> list[JsonObject]:
-    return [item for item in page.get(collection) or [] if isinstance(item, dict)]
+def _items(token_part: JsonObject, name: str) -> list[JsonObject]:
+    return [item for item in token_part.get(name) or [] if isinstance(item, dict)]
 
 
 def _endpoints(token: JsonObject) -> frozenset[tuple[str, str, str]]:
@@ -272,7 +275,8 @@ def _owner_ids(token: JsonObject) -> tuple[str, ...]:
 
 def _is_token_orphaned(token: Token, path: str, response: Response) -> bool:
     """Detect the 404 that Keystone returns for any request once the token's own user or project is deleted."""
-    return response.status == 404 and any(id in str(response.body) and id not in path for id in token.grounds)
+    is_not_found = response.status == 404 and is_own_error(404, response.body)
+    return is_not_found and any(id in str(response.body) and id not in path for id in token.grounds)
 
 
 def _expiry(request: str, body: Any) -> datetime:

@@ -117,6 +117,8 @@ _BY_STATUS: Final[Mapping[int, type[PocketIDError]]] = {
     409: AlreadyExists,
     429: RateLimited,
 }
+_WITHOUT_ENVELOPE: Final = frozenset({401, 408, 429})
+"""These mean the same from a proxy."""
 _REMEDIES: Final[Mapping[str, str]] = {
     "validation_failed": "correct these fields in the resource",
     "reserved_claim": "Pocket-ID reserves that claim: remove it from customClaims, or rename it",
@@ -138,7 +140,7 @@ def error_of(
         request: method and path, without the query or secrets.
         hidden: values to redact if the server echoes them.
     """
-    envelope = body if isinstance(body, Mapping) else {}
+    envelope = body if _is_envelope(body) else {}
     reason = _plain(envelope.get("code"), _CODE)
     details = envelope.get("details") if isinstance(envelope.get("details"), Mapping) else {}
     fields = _fields(details)
@@ -156,25 +158,36 @@ def error_of(
     return error
 
 
+def _is_envelope(body: Any) -> bool:
+    """Whether Pocket-ID sent this error. A gateway's JSON can have an `error` and a `code` too."""
+    return isinstance(body, Mapping) and {"code", "request_id"} <= body.keys()
+
+
 def _kind(status: int, reason: str, fields: tuple[FieldFault, ...]) -> type[PocketIDError]:
     """Choose the exception class for an error response.
 
-    The envelope's code is preferred to the status. A 404 without one means a missing route, not a missing object.
+    The envelope's code is preferred to the status. Without one, a proxy has responded or the route is missing, which
+    says nothing about the object or the request's content.
     """
     known = _BY_REASON.get(reason)
     if known is Refused and fields and {item.field for item in fields} <= _LOGO_FIELDS:
         return LogoRefused
     if known is not None:
         return known
+    if not reason and status < 500 and status not in _WITHOUT_ENVELOPE:
+        return InvalidResponse
     if status == 404:
         return NotFound if reason.endswith("not_found") else InvalidResponse
     return _BY_STATUS.get(status, ServerFailed if status >= 500 else Refused)
 
 
 def _message(status: int, reason: str, fields: tuple[FieldFault, ...], message: str) -> str:
-    head = f"Pocket-ID answered {status}" + (f" {reason}" if reason else "")
     if status == 404 and not reason:
-        return f"{head} without its error envelope: no such route, or no Pocket-ID behind this address"
+        return "Pocket-ID answered 404 without its error envelope: no such route, or no Pocket-ID behind this address"
+    if not reason:
+        return f"a proxy answered {status} instead of Pocket-ID"
+
+    head = f"Pocket-ID answered {status} {reason}"
     named = ", ".join(map(str, fields[:8]))
     sentence = ": ".join(filter(None, (head, named or message)))
     return "; ".join(filter(None, (sentence, _REMEDIES.get(reason, ""))))

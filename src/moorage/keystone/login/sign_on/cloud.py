@@ -5,13 +5,13 @@ from urllib.parse import quote
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.access.accounts import rules_in_effect
-from moorage.keystone.login.cloud import first_page, projects_named, read_access, read_assignments
+from moorage.keystone.login.cloud import projects_named, read_access, read_assignments
 from moorage.keystone.login.facts import Access, Assignment, Project
 from moorage.keystone.mapping.engine import Mapped
 from moorage.keystone.mapping.rules import revokes_roles
 from moorage.openstack.identity.client import Domain, Identity
 from moorage.openstack.identity.errors import NotFound
-from moorage.openstack.identity.requests import quoted
+from moorage.openstack.identity.requests import member, quoted
 
 from .facts import Account, Registration, UserState
 
@@ -66,7 +66,7 @@ class AccountReader:
             return Account(UserState.ENABLED, id, await read_access(self.identity, domain.id, id, self.project, ()))
 
         # Memberships that expire come from earlier logins, and this one replaces them.
-        current = await first_page(self.identity, f"/users/{quoted(id)}/groups", "groups", {}) if user else []
+        current = await self.identity.first_page(f"/users/{quoted(id)}/groups", "groups", {}) if user else []
         permanent = {item["id"]: item["name"] for item in current if not item.get("membership_expires_at")}
         groups = permanent | await self._mapped_groups()
         former = tuple(item["name"] for item in current if item["id"] not in groups)
@@ -106,11 +106,11 @@ class AccountReader:
         return await self._first_user(query)
 
     async def _first_user(self, query: dict[str, str]) -> JsonObject | None:
-        return next(iter(await first_page(self.identity, "/users", "users", query)), None)
+        return next(iter(await self.identity.first_page("/users", "users", query)), None)
 
     async def _get(self, kind: str, id: str) -> JsonObject | None:
         try:
-            return (await self.identity.call("GET", f"/{kind}s/{quoted(id)}")).get(kind)
+            return member(await self.identity.call("GET", f"/{kind}s/{quoted(id)}"), kind)
         except NotFound:
             return None
 

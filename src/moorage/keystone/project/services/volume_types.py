@@ -5,9 +5,11 @@ from contextlib import suppress
 from datetime import timedelta
 from typing import Final
 
+from moorage.core.meta import JsonObject
 from moorage.keystone.project.cloud import Cloud
 from moorage.openstack.catalog import Endpoint
 from moorage.openstack.identity.errors import Conflict, NotFound
+from moorage.openstack.identity.paging import items_in
 from moorage.openstack.identity.requests import quoted
 
 from .state import TypeAccess
@@ -21,11 +23,11 @@ async def read_types(
 ) -> list[TypeAccess]:
     """Describe the types that have these names, or all types."""
     listed = await cloud.shared(
-        (endpoint, "types"), max_age, lambda: cloud.call(endpoint, "GET", "/v3/types?is_public=None")
+        (endpoint, "types"), max_age, lambda: _list(cloud, endpoint, "/v3/types?is_public=None", "volume_types")
     )
 
     found = []
-    for item in listed.get("volume_types", ()):
+    for item in listed:
         if names is not None and item["name"] not in names:
             continue
 
@@ -38,10 +40,14 @@ async def read_types(
 
 async def _projects_with(cloud: Cloud, endpoint: Endpoint, type_id: str, max_age: timedelta) -> set[str]:
     async def read() -> set[str]:
-        response = await cloud.call(endpoint, "GET", f"/v3/types/{quoted(type_id)}/os-volume-type-access")
-        return {item["project_id"] for item in response.get("volume_type_access", ())}
+        path = f"/v3/types/{quoted(type_id)}/os-volume-type-access"
+        return {item["project_id"] for item in await _list(cloud, endpoint, path, "volume_type_access")}
 
     return await cloud.shared((endpoint, type_id), max_age, read)
+
+
+async def _list(cloud: Cloud, endpoint: Endpoint, target: str, collection: str) -> list[JsonObject]:
+    return items_in(await cloud.call(endpoint, "GET", target), target, collection)
 
 
 async def toggle_access(cloud: Cloud, access: TypeAccess, project: str) -> None:

@@ -31,6 +31,7 @@ from moorage.openstack.identity.errors import (
     IdentityError,
     MethodDisabled,
     NotConnected,
+    ProxyError,
     ServerFailed,
     Unauthorized,
     Unreachable,
@@ -247,11 +248,11 @@ async def _check_api(
             " or has locked the account"
         )
         return check(Result.UNREACHABLE, "AdminLoginRefused", message)
-    except ServerFailed as error:
-        return check(Result.FAILED, "APIFailing", f"requests fail with status {error.status}; check {suspects}")
     except Unreachable:
         return check(Result.UNREACHABLE, "APIUnreachable", f"requests get no response; check the pods and {suspects}")
     except IdentityError as error:
+        if error.status >= 500:  # users get the same from a proxy in the pods
+            return check(Result.FAILED, "APIFailing", f"requests fail with status {error.status}; check {suspects}")
         return check(Result.UNTESTABLE, "APIResponseUnclear", str(error))
 
     if validates_tokens:
@@ -289,7 +290,7 @@ async def _list_domains(identity: Identity, settled_at: datetime) -> None:
 
     try:
         await attempt()
-    except NotConnected, ServerFailed:
+    except NotConnected, ServerFailed, ProxyError:
         await asyncio.sleep(_ENDPOINT_DELAY)
         await attempt()
 

@@ -15,7 +15,7 @@ from moorage.keystone.backend.settings.federation.objects import FederationObjec
 from moorage.keystone.backend.settings.mappings.stored_size import size_problem
 from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY
 from moorage.openstack.identity.client import Conflict, Identity, NotFound
-from moorage.openstack.identity.errors import NotConnected, Refused, ServerFailed, Unreachable
+from moorage.openstack.identity.errors import NotConnected, ProxyError, Refused, ServerFailed, Unreachable
 from moorage.openstack.identity.federation_models import IdentityProvider, MappingRules
 from moorage.runtime.spec import Event
 
@@ -194,13 +194,13 @@ async def _mapping(state: FederationState, identity: Identity, plan: CreateMappi
     except Conflict:
         found = await identity.federation.mapping(plan.id)
         return _updated(state, _objects(state).with_mapping(found or MappingRules(plan.id)))
-    except (Refused, ServerFailed, Unreachable) as error:
+    except (Refused, ServerFailed, Unreachable, ProxyError) as error:
         if not isinstance(error, NotConnected) and (problem := size_problem(plan.rules)):
             raise type(error)(f"mapping {plan.id}", f"{error.why}. The likely cause: {problem}", error.status) from None
 
         # The API does not show Keystone's release, and one without schema 3.0 fails with an unhandled exception.
         is_switch = state.desired_objects.starts_revoking
-        if not is_switch or state.terminating or isinstance(error, NotConnected):
+        if not is_switch or state.terminating or isinstance(error, NotConnected | ProxyError):
             raise
         return _updated(state, replace(_objects(state), schema_obstacle=SchemaRefusal(error.why)))
 

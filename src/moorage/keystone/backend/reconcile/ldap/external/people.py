@@ -16,6 +16,7 @@ from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import (
     Forbidden,
+    GatewayTimeout,
     IncompleteList,
     NotConnected,
     NotFound,
@@ -99,7 +100,7 @@ async def _sample(identity: Identity, domain: str, declared_groups: Iterable[str
             continue  # one deleted member can fail a group's list
         except NotConnected:
             raise
-        except Unreachable:
+        except Unreachable, GatewayTimeout:
             break  # a large group takes Keystone too long, and each further one could occupy another worker
 
     in_turn = chain.from_iterable(zip_longest(*lists))
