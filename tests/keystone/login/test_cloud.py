@@ -13,7 +13,7 @@ from moorage.openstack.identity.errors import Forbidden, NotConnected, Unreachab
 async def test_only_a_dropped_user_lookup_fails_the_step(error, breaks_logins):
     identity = SimpleNamespace(
         domain_named=AsyncMock(return_value=SimpleNamespace(id="1", enabled=True)),
-        call=AsyncMock(side_effect=error("GET /users", "failed")),
+        first_page=AsyncMock(side_effect=error("GET /users", "failed")),
     )
 
     answer = await read_keystone_user(identity, "corp", "ann", "", ())

@@ -175,5 +175,8 @@ def service_steps(state: ProjectState) -> tuple[RuleResult, RuleResult]:
     if state.services is not None:
         return quota_step(state.resource, state.services), type_step(state.resource, state.services)
 
-    waiting = RECORDING if state.found and uses_services(state.resource) else None
+    if not (state.found and uses_services(state.resource)):
+        return None, None
+
+    waiting = keystone_responds(state) or RECORDING  # the catalog is Keystone's
     return waiting, waiting

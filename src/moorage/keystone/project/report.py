@@ -28,7 +28,7 @@ from .services.decide import declared_keys, managed_keys, managed_types
 from .state import BACKEND_NOT_FOUND, ProjectState
 
 _NO_PROJECT: Final = "ProjectNotReady"
-_OF_SERVICES: Final = (_NO_PROJECT, RECORDING.reason, "ServiceNotInCatalog", "ServiceUnavailable")
+_OF_SERVICES: Final = (_NO_PROJECT, RECORDING.reason, "IdentityAPIError", "ServiceNotInCatalog", "ServiceUnavailable")
 _PROGRESS: Final = (
     _NO_PROJECT,
     RECORDING.reason,

@@ -51,28 +51,30 @@ def edit_of(state: DirectoryState, directory: ConfigState) -> OptionsEdit:
     return options_edit(state.in_effect, in_effect, declared, directory.now)
 
 
-async def try_config(state: DirectoryState, identity: Identity, directory: ConfigState) -> ConfigState:
-    """Test the desired configuration in a temporary, disabled domain, and return the state with the results.
+async def with_temporary_domain(state: DirectoryState, identity: Identity, directory: ConfigState) -> ConfigState:
+    """A disabled domain allows no logins and has no file. Its ID is new each time, so no worker has cached it."""
+    domain = await identity.create_disabled_domain(temporary_domain_name(state), _DESCRIPTION)
+    return replace(directory, temporary_domain=domain.id)
 
-    A disabled domain allows no logins and has no file. Its ID is new each time, so no worker has cached it.
-    """
+
+async def try_config(state: DirectoryState, identity: Identity, directory: ConfigState) -> ConfigState:
+    """Test the desired configuration in the temporary domain, and return the state with the results."""
     desired = directory.desired
     assert desired is not None
 
-    domain = await identity.create_disabled_domain(temporary_domain_name(state), _DESCRIPTION)
+    domain = directory.temporary_domain
     try:
-        await identity.directory.replace_config(domain.id, _isolated(desired))
+        await identity.directory.replace_config(domain, _isolated(desired))
     except (Forbidden, Refused, ServerFailed) as error:
-        return replace(directory, temporary_domain=domain.id, temporary_lookup=UserLookup(REFUSED, str(error)))
+        return replace(directory, temporary_lookup=UserLookup(REFUSED, str(error)))
 
-    directory = replace(directory, temporary_domain=domain.id)
     edit = edit_of(state, directory)
     needs_sample = directory.stored is not None and edit.needs_sample
     own = await _estimate(state, edit) if needs_sample else None
 
     members = own.declared.members if own else []  # asking for one saves Keystone from listing a whole group
     names = (*members, *(state.directory.users if state.directory else ()))
-    lookup = await find_user(identity, domain.id, *names, may_list=not names)
+    lookup = await find_user(identity, domain, *names, may_list=not names)
     # A fault that the domain already has must not hold back a new password or a narrower filter.
     if lookup.enabled_is_text and (directory.stored is None or edit.changes_enabled_flag):
         lookup = UserLookup(UNUSABLE, _ENABLED_IS_TEXT)
@@ -81,7 +83,7 @@ async def try_config(state: DirectoryState, identity: Identity, directory: Confi
     if not lookup.found or not needs_sample:
         return directory
 
-    nobody = _nobody_sampled(own) if directory.is_simulated else await _nobody_left(state, identity, domain.id, lookup)
+    nobody = _nobody_sampled(own) if directory.is_simulated else await _nobody_left(state, identity, domain, lookup)
     if nobody:
         return replace(directory, temporary_lookup=UserLookup(LOCKS_OUT, nobody))
     return await _with_change(state, identity, directory, edit, own)
