@@ -125,6 +125,10 @@ moorage/keystone/backend/reconcile/federation/group_gate.py:
     - reason: Without a replaced group, the revision has no effect. It is skipped only to save time.
       mutants:
         - "_replaced_groups: return {} if replaced and is_forced(state.declared.metadata.annotations, _revision(state)) else replaced -> return {} if is_forced(state.declared.metadata.annotations, _revision(state)) else replaced"
+moorage/openstack/identity/judging.py:
+  tests: [tests/openstack/identity/test_judging.py, tests/openstack/identity/test_identity.py, tests/openstack/identity/test_paging.py]
+moorage/kube/discovery.py:
+  tests: [tests/kube/test_client.py]
 moorage/openstack/identity/administrators.py:
   tests: [tests/keystone/offboarding/test_guards.py, tests/keystone/test_successors.py]
 

@@ -3,12 +3,22 @@
 import subprocess
 
 import pytest
-from tests.e2e.teams.site import entry, site
+from tests.e2e.teams.site import OTHER_GROUP, entry, site
 from tests.real.cloud_in_use import GROUP, cloud_objects
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
 
 MEMBER = {"member", "reader"}
+FAULTY_PROXY = """\
+RewriteEngine On
+RewriteCond %{REQUEST_METHOD} DELETE
+RewriteCond /etc/apache2/answer-404 -f
+RewriteRule /groups/.+/roles/ - [R=404,L]
+RewriteCond %{REQUEST_METHOD} DELETE
+RewriteCond /etc/apache2/answer-503 -f
+RewriteRule /groups/.+/roles/ - [R=503,L]
+"""
+"""Apache answers each revocation itself, while one of these files exists."""
 
 
 @pytest.fixture(scope="module", params=[30, 25])
@@ -38,6 +48,31 @@ def test_rename_keeps_the_id_and_gives_nothing_on_the_old_name(teams):
     assert teams.find("project", "photonics")["id"] == before["id"]
     assert (teams.member_roles("photonics"), teams.member_roles("optics")) == (MEMBER, set())
     teams.cloud.admin("DELETE", f"/projects/{teams.find('project', 'optics')['id']}")
+
+
+def test_proxys_response_is_no_revocation(teams):
+    def leavers_login():
+        scope = {"project": {"name": "proxied", "domain": {"name": "corp"}}}
+        return teams.cloud.login("u1", "u1-password", "corp", scope).status
+
+    (teams.cloud.includes / "faults.conf").write_text(FAULTY_PROXY)
+    teams.cloud.restart()
+    teams.declare("proxied", groups=[entry("member"), entry("member") | {"name": OTHER_GROUP}])
+    teams.apply()
+
+    teams.declare("proxied")
+    for status in (404, 503):
+        fault = teams.cloud.apache / f"answer-{status}"
+        fault.touch()
+        output = teams.apply(status=1)
+        fault.unlink()
+
+        assert f"a proxy answered {status}" in output
+        assert leavers_login() == 201
+
+    teams.apply()
+    assert (leavers_login(), teams.member_roles("proxied")) == (401, MEMBER)
+    teams.check_plan_is_empty()
 
 
 def test_role_that_implies_admin_is_refused(teams):

@@ -28,6 +28,10 @@ class ProjectWithVolume(ProjectWithServices):
 
 
 class User(pocketid.User):
+    """It stays enabled, because a disabled user's keys stop working even if their deletion has failed."""
+
+    edits = {"admin": False, "apiKeys": None, "customClaims": None}
+
     async def access(self):
         exists = any(item.settings["username"] == "from-secret" for item in self.store.users.values())
         return await super().access() if exists else set()

@@ -8,6 +8,7 @@ from moorage.core.meta import JsonObject, Key, is_terminating, key_of
 from moorage.pocketid import metrics
 from moorage.pocketid.rest.errors import (
     Forbidden,
+    InvalidResponse,
     NotFound,
     PocketIDError,
     RateLimited,
@@ -40,6 +41,8 @@ def failure_of(error: PocketIDError) -> RequestFailure:
             return RequestFailure("Pocket-ID is rate limiting requests (429)", after=error.wait, stops=True)
         case Unreachable() | ServerFailed():
             return RequestFailure(str(error), stops=True)
+        case InvalidResponse() if error.status >= 400:  # from a proxy, which may still pass other requests on
+            return RequestFailure(str(error))
         case Unauthorized():
             return RequestFailure(str(error), after=REFUSED_POLL, stops=True)
         case Forbidden():

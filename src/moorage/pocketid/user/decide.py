@@ -29,6 +29,7 @@ from moorage.pocketid.lifecycle.rules import (
     instance_is_selected,
     lookup_succeeded,
     no_conflict,
+    outcome_of,
     record_binding,
     record_ownership,
 )
@@ -271,6 +272,12 @@ WITHDRAWN: Final[tuple[Rule[UserState, Plan], ...]] = (
 """For a namespace that the instance no longer allows. These rules only remove access, and then report the refusal."""
 
 
+def no_request_is_to_be_repeated(state: UserState) -> Decision[Plan]:
+    """Repeat what Pocket-ID has not refused, because keys and the mark must be settled before the user is disabled."""
+    transient = (failure for _, failure in state.failed if failure.after is None)
+    return next((outcome_of("ReconcileError", failure) for failure in transient), None)
+
+
 def user_was_read(state: UserState) -> Decision[Plan]:
     """Hold the deletion until the user can be disabled."""
     if not state.disables_on_deletion:
@@ -329,6 +336,7 @@ DELETION: Final[tuple[Rule[UserState, Plan], ...]] = (
     check_unrecorded_create,
     finalize_if_absent,
     retain_by_instance,
+    no_request_is_to_be_repeated,
     revoke_all_keys,
     user_was_read,
     mark_retained_user,
