@@ -38,6 +38,12 @@ class Federated:
     schemas: set[str] = field(default_factory=lambda: {"1.0", "2.0", "3.0"})
     users: dict[str, Item] = field(default_factory=dict)
     user_assignments: list[Item] = field(default_factory=list)
+    members: set[tuple[str, str]] = field(default_factory=set)
+    """Group ID and user ID."""
+    links: list[Item] = field(default_factory=list)
+    """Copies of users, each with another provider or protocol through which they log in."""
+    trusts: list[Item] = field(default_factory=list)
+    ec2_keys: list[Item] = field(default_factory=list)
     cacheable_assignments: int | None = None
     """A longer list fails, as one does that is too large for memcached."""
     protocols: dict[tuple[str, str], Item] = field(default_factory=dict)
@@ -55,7 +61,14 @@ class Federated:
         grant = "/v3/{kind:domains|projects}/{scope}/groups/{group}/roles/{role}"
         inherited = grant.replace("/v3", "/v3/OS-INHERIT") + "/{inherited:inherited_to_projects}"
         others = (inherited, "/v3/{kind:system}/groups/{group}/roles/{role}")
+        of_users = [path.replace("groups/{group}", "users/{user}") for path in (grant, *others)]
+        membership = "/v3/groups/{group}/users/{user}"
         return [
+            *(web.route(method, path, self._assign_user) for path in of_users for method in ("PUT", "DELETE")),
+            web.put(membership, self._set_member), web.delete(membership, self._set_member),
+            web.get("/v3/groups/{id}/users", self._list_members), web.get("/v3/users/{id}/groups", self.groups_of_user),
+            web.get("/v3/OS-TRUST/trusts", self._list_trusts), web.delete("/v3/credentials/{id}", self._delete_key),
+            web.get("/v3/users/{id}/credentials/OS-EC2", self._list_keys),
             web.get(idp, self._list_providers), web.get(one, self._get_provider), web.put(one, self._put_provider),
             web.patch(one, self._patch_provider), web.delete(one, self._delete_provider),
             web.get(f"{mapping}/{{id}}", self._get_mapping), web.put(f"{mapping}/{{id}}", self._put_mapping),
@@ -111,7 +124,47 @@ class Federated:
         return self.users.setdefault(id, {"id": id, "name": name, "enabled": True, **links})
 
     async def list_users(self, request: web.Request) -> web.Response:
-        return web.json_response({"users": _filtered(self.users, request, "idp_id", "domain_id", "protocol_id")})
+        users = dict(enumerate((*self.users.values(), *self.links)))
+        return web.json_response({"users": _filtered(users, request, "idp_id", "domain_id", "protocol_id")})
+
+    async def groups_of_user(self, request: web.Request) -> web.Response:
+        groups = [self.groups[group] for group, user in self.members if user == request.match_info["id"]]
+        return web.json_response({"groups": groups})
+
+    async def _list_members(self, request: web.Request) -> web.Response:
+        users = [self.users[user] for group, user in self.members if group == request.match_info["id"]]
+        return web.json_response({"users": users})
+
+    async def _set_member(self, request: web.Request) -> web.Response:
+        change = self.members.add if request.method == "PUT" else self.members.discard
+        change((request.match_info["group"], request.match_info["user"]))
+        return web.Response(status=204)
+
+    async def _assign_user(self, request: web.Request) -> web.Response:
+        info = request.match_info
+        if info["role"] not in self.roles:
+            return absent("role", info["role"])
+
+        scope: Item = {info["kind"][:-1]: {"id": info["scope"]}} if "scope" in info else {"system": {"all": True}}
+        scope |= {"OS-INHERIT:inherited_to": "projects"} if "inherited" in info else {}
+        assignment = {"user": {"id": info["user"]}, "role": {"id": info["role"]}, "scope": scope}
+
+        self.user_assignments = [item for item in self.user_assignments if item != assignment]
+        if request.method == "PUT":
+            self.user_assignments.append(assignment)
+        return web.Response(status=204)
+
+    async def _list_trusts(self, _: web.Request) -> web.Response:
+        return web.json_response({"trusts": self.trusts})
+
+    async def _list_keys(self, request: web.Request) -> web.Response:
+        keys = [key for key in self.ec2_keys if key["user_id"] == request.match_info["id"]]
+        return web.json_response({"credentials": keys})
+
+    async def _delete_key(self, request: web.Request) -> web.Response:
+        id = request.match_info["id"]
+        self.ec2_keys = [key for key in self.ec2_keys if sha256(key["access"].encode()).hexdigest() != id]
+        return web.Response(status=204)
 
     async def _patch_user(self, request: web.Request) -> web.Response:
         user = self.users[request.match_info["id"]]
@@ -122,6 +175,13 @@ class Federated:
         id = self.users.pop(request.match_info["id"])["id"]
         self.user_assignments = [item for item in self.user_assignments if item["user"]["id"] != id]
         return web.Response(status=204)
+
+    def give(self, user: Item, role: str, **scope: Any) -> Item:
+        """Give a user an existing role on a scope, by default their domain. Return the assignment."""
+        [role_id] = (id for id, item in self.roles.items() if item["name"] == role)
+        scope = scope or {"domain": {"id": user["domain_id"]}}
+        self.user_assignments.append({"user": {"id": user["id"]}, "role": {"id": role_id}, "scope": scope})
+        return self.user_assignments[-1]
 
     def granted(self) -> set[tuple[str, str, str]]:
         """Assignments by names: group, role, and project or ""."""
@@ -436,7 +496,7 @@ def _add(table: dict[str, Item], **fields: Any) -> str:
     return id
 
 
-def _filtered(table: dict[str, Item], request: web.Request, *names: str) -> list[Item]:
+def _filtered(table: dict[Any, Item], request: web.Request, *names: str) -> list[Item]:
     return [
         item
         for item in table.values()

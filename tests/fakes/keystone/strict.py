@@ -57,6 +57,8 @@ class StubKeystone:
     host: str = "127.0.0.1"
     roles: tuple[str, ...] = ("admin",)
     port: int = 0
+    services: dict[str, dict[str, Any]] = field(default_factory=dict)
+    """The records of state files and of withdrawn roles."""
 
     def __post_init__(self) -> None:
         self.federated = Federated(self.domains)
@@ -73,6 +75,11 @@ class StubKeystone:
         app.router.add_get("/v3/domains/{id}", self._get)
         app.router.add_patch("/v3/domains/{id}", self._update)
         app.router.add_delete("/v3/domains/{id}", self._delete)
+        app.router.add_get("/v3/services", self._list_services)
+        app.router.add_get("/v3/services/{id}", self._get_service)
+        app.router.add_post("/v3/services", self._store_service)
+        app.router.add_patch("/v3/services/{id}", self._store_service)
+        app.router.add_delete("/v3/services/{id}", self._delete_service)
         app.router.add_routes(self.routes())
         self._runner = web.AppRunner(app, shutdown_timeout=1)
         await self._runner.setup()
@@ -165,6 +172,29 @@ class StubKeystone:
 
     async def _revoke(self, request: web.Request) -> web.Response:
         self.tokens.discard(request.headers["X-Subject-Token"])
+        return web.Response(status=204)
+
+    def catalog(self) -> Iterable[dict[str, Any]]:
+        """The services besides the records."""
+        return ()
+
+    async def _list_services(self, request: web.Request) -> web.Response:
+        listed = [*self.services.values(), *self.catalog()]
+        for name in ("type", "name"):
+            listed = [item for item in listed if request.query.get(name) in (None, item.get(name))]
+        return web.json_response({"services": listed})
+
+    async def _get_service(self, request: web.Request) -> web.Response:
+        found = self.services.get(request.match_info["id"])
+        return web.json_response({"service": found}) if found else error(404, "Could not find service.")
+
+    async def _store_service(self, request: web.Request) -> web.Response:
+        id = request.match_info.get("id") or uuid.uuid4().hex
+        self.services[id] = self.services.get(id, {"id": id}) | (await request.json())["service"]
+        return web.json_response({"service": self.services[id]})
+
+    async def _delete_service(self, request: web.Request) -> web.Response:
+        del self.services[request.match_info["id"]]
         return web.Response(status=204)
 
     async def _list(self, request: web.Request) -> web.Response:

@@ -58,21 +58,19 @@ class StubCloud(StubKeystone):
     has_lua: bool = True
     methods: tuple = ("password", "token", "openid")
     openstack: Services = field(default_factory=Services)
-    services: dict = field(default_factory=dict)
-    """The records of state files."""
 
     def routes(self):
         config = "/v3/domains/{id}/config"
         grant = "/v3/{kind:domains|projects}/{scope}/groups/{group:[0-9a-f]{64}}/roles/{role}"
-        replaced = {("GET", "/v3/groups"), ("GET", "/v3/users")}
+        replaced = {("GET", "/v3/groups"), ("GET", "/v3/users"), ("GET", "/v3/users/{id}/groups")}
         return [
             web.get("/redirect_uri", self._websso),
             web.get("/v3/auth/OS-FEDERATION/moorage-lua", self._lua_check),
+            web.get("/v3/groups/{id:[0-9a-f]{64}}/users", self._members),
             web.put(grant, self._put_directory_grant),
             web.delete(grant, self._delete_directory_grant),
             *(route for route in super().routes() if (route.method, route.path) not in replaced),
             *self.openstack.routes(),
-            web.get("/v3/services", self._list_services),
             web.get("/v3/groups", self._list_groups),
             web.get(config, self._get_config),
             web.put(config, self._put_config),
@@ -80,7 +78,6 @@ class StubCloud(StubKeystone):
             web.delete(config + "/{section}/{option}", self._delete_option),
             web.delete(config, self._delete_config),
             web.get("/v3/users", self._list_users),
-            web.get("/v3/groups/{id:[0-9a-f]{64}}/users", self._members),
             web.get("/v3/users/{id}/groups", self._groups_of_user),
             web.get("/v3/auth/OS-FEDERATION/{path:.*}", self._websso),
         ]
@@ -99,11 +96,8 @@ class StubCloud(StubKeystone):
             return web.json_response({"error": {"code": 401, "identity": {"methods": self.methods}}}, status=401)
         return await super()._login(request)
 
-    async def _list_services(self, request):
-        listed = (*self.services.values(), *self.openstack.catalog())
-        return web.json_response(
-            {"services": [item for item in listed if request.query.get("type") in (None, item.get("type"))]}
-        )
+    def catalog(self):
+        return self.openstack.catalog()
 
     async def _lua_check(self, _request):
         return error(404, "not found") if self.has_lua else web.Response(status=403, text="moorage-needs-mod-lua")
@@ -186,7 +180,9 @@ class StubCloud(StubKeystone):
         user = {"id": "1" * 64, "name": USER, "enabled": self.enabled, "domain_id": domain}
         return web.json_response({"users": [user]})
 
-    async def _groups_of_user(self, _request):
+    async def _groups_of_user(self, request):
+        if request.match_info["id"] in self.federated.users and not self.memberships:
+            return await self.federated.groups_of_user(request)
         return web.json_response({"groups": [{"id": id} for id in self.memberships]})
 
     async def _list_groups(self, request):

@@ -128,8 +128,8 @@ Progress and events of identity backends:
   Adopting: Moorage is recording the existing settings before it changes them. Wait for it.
   AdoptedProviderDisabled: Someone disabled the identity provider in Keystone, and Moorage does not enable it. Follow the message.
   IdentityProviderNotFound: The adopted provider was deleted in Keystone. Create it there again, or [recreate the backend](troubleshooting.md#recreate-a-resource).
-  IdentityProviderRetained: The backend was deleted. Its identity provider and users [stay in Keystone, locked](federation.md#deletion).
-  FederatedUsersChanged: The provider's users were locked or deleted with their backend, or unlocked at its return. A warning names one whom Keystone refused to change.
+  IdentityProviderRetained: The backend was deleted. Its identity provider and users [stay in Keystone, without access](federation.md#deletion).
+  FederatedUsersChanged: The provider's users [lost their access](federation.md#deletion) with their backend, or regained it at its return. A warning names what Keystone refused.
   IdentityProviderReleased, Released: The login settings stay in Keystone, and Moorage no longer manages them.
   ReleaseFailed: Moorage could not release or restore a deleted backend's objects. Fix the error in the message.
   MappingsApplied: The mapping rules, groups and roles are in effect.
@@ -140,7 +140,7 @@ Progress and events of identity backends:
   AssigningRoles: Moorage is about to grant the declared roles. Wait for it.
   RolesGranted: Moorage has granted declared roles to groups.
   RoleRevoked: Moorage has revoked a role. The event is a warning if [someone else assigned it](ldap.md#own-all-roles).
-  RoleRetained: A role that you removed stays, because Moorage never adopted it. Revoke it yourself, or declare it again.
+  RoleRetained: A role that you removed stays, because Moorage never adopted it. Revoke it yourself, or declare it again. Or a user of a deleted provider [keeps a role](federation.md#users-who-stay).
   UserRolesFound: Some users have direct roles, which Moorage [never revokes](ldap.md#own-all-roles). Review them.
   AccessReduced: An LDAP edit rolled out, and [some users lost access](held-changes.md#who-keeps-access). Revert it if you did not intend that.
   AccessWidened: An LDAP edit rolled out, and [some users gained access](held-changes.md#who-keeps-access). Revert it if you did not intend that.

@@ -110,9 +110,10 @@ def _keep_changed_scopes(before: Facts, after: Facts) -> None:
 def _uncountable(changes: Sequence[Change], facts: Facts) -> Iterator[str]:
     for change in changes:
         item = assignment_at(change.write.path)
-        is_directory_group = item and is_mapped_id(item["group"]["id"]) and facts.groups.get(item["group"]["id"])
+        group = item.get("group") if item else None
+        is_directory_group = group and is_mapped_id(group["id"]) and facts.groups.get(group["id"])
 
-        if item and not is_directory_group:
+        if group and not is_directory_group:
             yield f"those who get {change.title} at a later login, or whose group Keystone does not know yet"
         elif change.effects and change.write.kind not in _COUNTED_KINDS:
             yield f"the users affected by {change.title}"

@@ -1,4 +1,4 @@
-"""Parse the path of a group's role assignment into an entry of Keystone's list, and name such an entry."""
+"""Parse the path of a role assignment into an entry of Keystone's list, and name such an entry."""
 
 import re
 from collections.abc import Callable
@@ -9,8 +9,9 @@ from moorage.openstack.identity.access import scope_in
 
 _PATH: Final = re.compile(
     r"(/OS-INHERIT)?/(system|(?P<kind>domain|project)s/(?P<id>[^/]+))"
-    r"/groups/(?P<group>[^/]+)/roles/(?P<role>[^/]+)(?P<inherited>/inherited_to_projects)?"
+    r"/(?P<actor>group|user)s/(?P<holder>[^/]+)/roles/(?P<role>[^/]+)(?P<inherited>/inherited_to_projects)?"
 )
+MEMBERSHIP: Final = re.compile(r"/groups/(?P<group>[^/]+)/users/(?P<user>[^/]+)")
 
 
 def assignment_at(path: str) -> JsonObject | None:
@@ -21,7 +22,7 @@ def assignment_at(path: str) -> JsonObject | None:
     scope: JsonObject = {match["kind"]: {"id": match["id"]}} if match["kind"] else {"system": {"all": True}}
     if match["inherited"]:
         scope["OS-INHERIT:inherited_to"] = "projects"
-    return {"group": {"id": match["group"]}, "role": {"id": match["role"]}, "scope": scope}
+    return {match["actor"]: {"id": match["holder"]}, "role": {"id": match["role"]}, "scope": scope}
 
 
 def title_of(item: JsonObject, by_id: Callable[[str, str], JsonObject]) -> str:

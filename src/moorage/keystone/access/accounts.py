@@ -1,14 +1,11 @@
 """A user's account, and whether they can log in."""
 
-import re
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
-
-_LOCAL_ID: Final = re.compile(r"[0-9a-f]{32}")
+from moorage.openstack.identity.directory import is_local_id
 
 
 class Source(StrEnum):
@@ -55,10 +52,6 @@ class Account:
         Keystone's federated login ignores `enabled`, but its password login does not.
         """
         return self.enabled or (self.source is Source.FEDERATED and not self.requires_password)
-
-
-def is_local_id(id: str) -> bool:
-    return _LOCAL_ID.fullmatch(id) is not None
 
 
 def account_of(user: JsonObject) -> Account:

@@ -5,7 +5,7 @@ Keystone records neither who made an assignment nor a user's claims, so a rule i
 
 import re
 import shlex
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 from glob import escape
 from hashlib import sha256
@@ -104,19 +104,24 @@ def user_queries(
 
 
 def role_holders(users: Sequence[JsonObject], assignments: Sequence[JsonObject]) -> dict[str, JsonObject]:
-    """Return the listed users who have assignments, by their real IDs.
+    """Return the listed users who have assignments, by their real IDs."""
+    return by_real_id(users, {item["user"]["id"] for item in assignments if "user" in item})
+
+
+def by_real_id(users: Sequence[JsonObject], ids: Iterable[str]) -> dict[str, JsonObject]:
+    """Return the listed users who have one of these IDs.
 
     In a domain with a directory, Keystone lists a federated user under a hash of their ID, as it does directory users.
     """
     listed = {user["id"]: user for user in users}
     domains = {user.get("domain_id") for user in users}
 
-    holders: dict[str, JsonObject] = {}
-    for id in {item["user"]["id"] for item in assignments if "user" in item}:
+    found: dict[str, JsonObject] = {}
+    for id in ids:
         hashes = (sha256(f"{domain}user{id}".encode()).hexdigest() for domain in domains)
         for alias in listed.keys() & {id, *hashes}:
-            holders[id] = listed[alias]
-    return holders
+            found[id] = listed[alias]
+    return found
 
 
 def _user_domains(rules: Sequence[JsonObject]) -> Iterator[JsonObject]:

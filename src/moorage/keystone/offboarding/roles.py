@@ -6,7 +6,7 @@ from moorage.core.meta import JsonObject
 from moorage.keystone.access.accounts import Account, Source
 from moorage.keystone.access.reader import Reader
 from moorage.openstack.audit.findings import Gap
-from moorage.openstack.identity.requests import quoted
+from moorage.openstack.identity.access import role_path, scope_in
 
 from .model import Access, Kind
 
@@ -48,12 +48,10 @@ def _role(account: Account, assignment: JsonObject, group: JsonObject | None) ->
     if "domain" in target:
         place += f"@{target['domain']['name']}"
 
-    actor = f"groups/{quoted(group['id'])}" if group else f"users/{quoted(account.id)}"
-    parent = "system" if scope == "system" else f"{scope}s/{quoted(target['id'])}"
-    path = f"/{parent}/{actor}/roles/{quoted(role['id'])}"
+    actor_id = group["id"] if group else account.id
+    path = role_path("group" if group else "user", actor_id, role["id"], scope_in(assignment["scope"]))
     if is_inherited:
         place = f"the projects that inherit from {place}"
-        path = f"/OS-INHERIT{path}/inherited_to_projects"
 
     held = f"{role['name']} on {place}"
     details = {

@@ -8,11 +8,11 @@ from typing import Final
 
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.printable import printable
-from moorage.keystone.access.accounts import Account, Source, is_local_id
+from moorage.keystone.access.accounts import Account, Source
 from moorage.keystone.access.api import Api
 from moorage.keystone.access.reader import Reader, read_account
 from moorage.openstack.audit.findings import Gap
-from moorage.openstack.identity.directory import is_mapped_id, public_user_id
+from moorage.openstack.identity.directory import is_local_id, is_mapped_id, public_user_id
 from moorage.openstack.identity.errors import NotFound
 from moorage.openstack.identity.requests import member, quoted
 

@@ -39,15 +39,19 @@ class Grant:
 
     @property
     def path(self) -> str:
-        scope = self.scope
-        target = "system" if scope.kind == "system" else f"{scope.kind}s/{quoted(scope.id)}"
-        path = f"/{target}/groups/{quoted(self.group)}/roles/{quoted(self.role)}"
-        return f"/OS-INHERIT{path}/inherited_to_projects" if scope.inherited else path
+        return role_path("group", self.group, self.role, self.scope)
 
     @property
     def removal_command(self) -> str:
         target = [f"--{self.scope.kind}", self.scope.id, *(["--inherited"] if self.scope.inherited else [])]
         return shlex.join(["openstack", "role", "remove", "--group", self.group, *target, self.role])
+
+
+def role_path(actor: Literal["user", "group"], id: str, role: str, scope: Scope) -> str:
+    """Return the path by which the role of a user or group is granted and revoked."""
+    target = "system" if scope.kind == "system" else f"{scope.kind}s/{quoted(scope.id)}"
+    path = f"/{target}/{actor}s/{quoted(id)}/roles/{quoted(role)}"
+    return f"/OS-INHERIT{path}/inherited_to_projects" if scope.inherited else path
 
 
 class Access:

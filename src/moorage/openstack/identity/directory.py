@@ -11,6 +11,7 @@ from moorage.core.meta import JsonObject
 from .errors import NotFound
 from .requests import Caller, member, quoted
 
+_LOCAL_ID: Final = re.compile(r"[0-9a-f]{32}")
 _MAPPED_ID: Final = re.compile(r"[0-9a-f]{64}")
 _SAMPLE: Final = 100
 """Releases before 2025.1 ignore the limit."""
@@ -44,6 +45,11 @@ def public_user_id(domain_id: str, local_id: str) -> str:
 
 def public_group_id(domain_id: str, local_id: str) -> str:
     return sha256(f"{domain_id}group{local_id}".encode()).hexdigest()
+
+
+def is_local_id(id: str) -> bool:
+    """Whether Keystone generated this ID for a user or group in its own database."""
+    return _LOCAL_ID.fullmatch(id) is not None
 
 
 def is_mapped_id(id: str) -> bool:

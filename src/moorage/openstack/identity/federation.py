@@ -43,7 +43,7 @@ class Federation:
         return _provider(response)
 
     async def update_provider(self, id: str, changes: Mapping[str, Any]) -> IdentityProvider:
-        """Change `enabled`, `description` or `remote_ids`, but never the domain.
+        """Change any field but the domain.
 
         Raises Conflict for a taken remote ID.
         """
@@ -119,6 +119,7 @@ def _provider(response: JsonObject) -> IdentityProvider:
         remote_ids=tuple(map(str, item.get("remote_ids") or ())),
         description=str(item.get("description") or ""),
         description_is_null=item.get("description") is None,
+        authorization_ttl=item.get("authorization_ttl"),
     )
 
 

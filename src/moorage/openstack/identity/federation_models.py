@@ -16,6 +16,8 @@ class IdentityProvider:
     remote_ids: tuple[str, ...] = ()
     description: str = ""
     description_is_null: bool = field(default=False, compare=False, repr=False)
+    authorization_ttl: int | None = None
+    """The minutes for which a login's group memberships last. With 0 or None, Keystone's own setting applies."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -26,6 +26,7 @@ _DESCRIPTION: Final = re.compile(
 )
 _RETAINED: Final = re.compile(
     r"Retained by Moorage with its users, whose backend was deleted \(source (?P<source>\w+)\)"
+    r"(; deletion (?P<deletion>\w+))?(; authorization_ttl was (?P<ttl>\d+|unset))?"
 )
 
 
@@ -64,14 +65,29 @@ def origin_of(obj: Domain | IdentityProvider | None) -> str:
     return found["origin"] if found else ""
 
 
-def retained_description(source: str) -> str:
-    """Describe a provider that no backend owns any longer. `source` is a digest of how its users are identified."""
-    return f"Retained by Moorage with its users, whose backend was deleted (source {source})"
+class Retention(NamedTuple):
+    """The description of a provider that no backend owns any longer.
+
+    Args:
+        source: a digest of how its users are identified.
+        deletion: a digest of the UID of the backend that ended its users' access. Release 0.9.0 recorded none.
+        ttl: its `authorization_ttl` before that, or "unset". It is empty if that was left as it is.
+    """
+
+    source: str
+    deletion: str = ""
+    ttl: str = ""
+
+    @property
+    def description(self) -> str:
+        text = f"Retained by Moorage with its users, whose backend was deleted (source {self.source})"
+        text += f"; deletion {self.deletion}"
+        return f"{text}; authorization_ttl was {self.ttl}" if self.ttl else text
 
 
-def retained_source(provider: IdentityProvider) -> str:
+def retention_of(provider: IdentityProvider) -> Retention | None:
     found = _RETAINED.search(provider.description)
-    return found["source"] if found else ""
+    return Retention(**found.groupdict("")) if found else None
 
 
 def describes_adoption(description: str) -> bool:

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 WITHOUT_DATA: Final = frozenset({
     # Keystone, and Moorage's own entries.
-    "identity", "delegation", "moorage-state",
+    "identity", "delegation", "moorage-state", "moorage-withdrawn-roles",
     # Other interfaces to what an inspected service has: Heat's stacks, a dashboard, and the devices of servers.
     "cloudformation", "panel", "accelerator", "placement",
     # Services for the cloud's administrators.

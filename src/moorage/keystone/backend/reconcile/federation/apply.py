@@ -4,7 +4,7 @@ A missing object counts as deleted, and a conflict triggers a lookup. Only `Enab
 """
 
 from collections.abc import Awaitable
-from dataclasses import replace
+from dataclasses import asdict, replace
 from typing import Any, Final
 
 from moorage.core.pause import PAUSE
@@ -19,7 +19,7 @@ from moorage.openstack.identity.errors import NotConnected, ProxyError, Refused,
 from moorage.openstack.identity.federation_models import IdentityProvider, MappingRules
 from moorage.runtime.spec import Event
 
-from . import apply_users
+from . import apply_retention, apply_users
 from .observe_objects import remote_id_owner
 from .plans import (
     CreateGroups,
@@ -33,12 +33,14 @@ from .plans import (
     EnableProvider,
     ObjectPlan,
     ReleaseProvider,
+    RestoreRoles,
     ResumeProvider,
     RetainMapping,
     RetainProvider,
     UpdateMapping,
     UpdateProtocol,
     UpdateProvider,
+    WithdrawRoles,
 )
 from .state import FederationState
 
@@ -64,7 +66,14 @@ async def perform(state: FederationState, identity: Identity, plan: ObjectPlan) 
         case RetainProvider():
             return await _retain(state, identity, plan)
         case ResumeProvider():
-            return await _resume(state, identity, plan)
+            update, events = await apply_retention.resume(state, identity, plan)
+            return await _provider(replace(state, events=state.events_with(*events)), identity, update)
+        case WithdrawRoles():
+            events = await apply_retention.withdraw_roles(state, identity)
+            return replace(state, has_withdrawn_roles=True, events=state.events_with(*events))
+        case RestoreRoles():
+            events = await apply_retention.restore_roles(state, identity)
+            return replace(state, has_withdrawn_roles=False, events=state.events_with(*events))
         case CreateGroups():
             return await _groups(state, identity, plan)
 
@@ -107,21 +116,13 @@ async def _release(state: FederationState, identity: Identity, id: str) -> Feder
 
 
 async def _retain(state: FederationState, identity: Identity, plan: RetainProvider) -> FederationState:
-    events = await apply_users.lock(state, identity, plan.id, plan.protocols)
-    state = await _provider(state, identity, UpdateProvider(plan.id, plan.changes, ", ".join(plan.changes)))
+    update, events = await apply_retention.retain(state, identity, plan)
+    state = await _provider(state, identity, update)
 
     if state.failure is None:
         message = f"identity provider {plan.id} stays in Keystone with its users, until the backend is created again"
         events.append(_normal("IdentityProviderRetained", message))
     return replace(state, events=state.events_with(*events))
-
-
-async def _resume(state: FederationState, identity: Identity, plan: ResumeProvider) -> FederationState:
-    protocols = [item.id for item in _objects(state).protocols[plan.id]]
-    events = await apply_users.unlock(state, identity, plan.id, protocols)
-
-    state = replace(state, events=state.events_with(*events))
-    return await _provider(state, identity, UpdateProvider(plan.id, {"description": plan.description}, "the owner"))
 
 
 async def _write_provider(
@@ -148,7 +149,7 @@ def _ignored(plan: ObjectPlan, result: IdentityProvider) -> str:
         desired = {"enabled": isinstance(plan, EnableProvider)}
     if "remote_ids" in desired:
         desired["remote_ids"] = tuple(sorted(desired["remote_ids"]))
-    got = {"enabled": result.enabled, "description": result.description, "remote_ids": tuple(sorted(result.remote_ids))}
+    got = asdict(result) | {"remote_ids": tuple(sorted(result.remote_ids))}
     return ", ".join(name for name, value in desired.items() if got[name] != value)
 
 

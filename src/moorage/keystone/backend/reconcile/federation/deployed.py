@@ -15,13 +15,14 @@ from moorage.keystone.backend.reconcile.roles.decide import (
     undeclared_roles_are_revoked,
 )
 from moorage.keystone.backend.reconcile.roles.ownership import no_undeclared_role_remains
-from moorage.keystone.backend.reconcile.rule import OBJECT_POLL, RuleResult, Rules
+from moorage.keystone.backend.reconcile.rule import OBJECT_POLL, RuleResult, Rules, failed
 from moorage.keystone.backend.settings.adoption import on_delete
 from moorage.keystone.backend.settings.compare.effects import are_equivalent
 from moorage.keystone.backend.settings.mappings.exported import NOBODY, has_declared_effect, required_version
 from moorage.keystone.types.external import KOLLA_STEPS
 
 from . import decide_mappings as mappings
+from .plans import RestoreRoles, WithdrawRoles
 from .state import FederationState
 
 if TYPE_CHECKING:
@@ -105,6 +106,20 @@ def logins_have_stopped(state: FederationState) -> RuleResult:
     return Waiting("Deleting", message, after=OBJECT_POLL)
 
 
+def roles_are_withdrawn(state: FederationState) -> RuleResult:
+    """Withdraw the users' roles, unless the users are about to be deleted with their domain."""
+    provider = state.declared_provider
+    has_users = provider is not None and provider.domain_id == state.domain_id
+    keeps_domain = not state.deletes_domain or bool(state.successors)
+    return WithdrawRoles() if has_users and keeps_domain and not state.has_withdrawn_roles else None
+
+
+def withdrawn_roles_are_restored(state: FederationState) -> RuleResult:
+    if state.failure is not None and isinstance(state.failure.plan, RestoreRoles):
+        return failed(state.failure)
+    return RestoreRoles() if state.has_withdrawn_roles else None
+
+
 def nothing_is_restored(state: FederationState) -> RuleResult:
     return (
         release.refuse_restore(f"{state.deployed_by} writes them") if on_delete(state.in_effect) == "Restore" else None
@@ -115,6 +130,7 @@ OBJECT_RULES: Final[Rules[FederationState]] = (
     provider_is_in_domain,
     objects_are_deployed,
     mappings.rules_are_declared,
+    withdrawn_roles_are_restored,
     provider_is_enabled,
 )
 
@@ -138,6 +154,7 @@ DELETION_RULES: Final[Rules[FederationState]] = (
     deletion.api_is_ready_for_deletion,
     deletion.deletion_lookup_worked,
     logins_have_stopped,
+    roles_are_withdrawn,  # once no login can grant them again
     deletion.domain_is_retained,
     deletion.domain_has_successor,
     deletion.no_create_is_pending,

@@ -6,6 +6,7 @@ records how its users were identified, because a backend that identifies them di
 
 from moorage.core.digest import json_digest
 from moorage.core.edits import ID_REVISION_PREFIX, HeldChange, is_forced
+from moorage.keystone.backend.delivery.accepted import accepted_backend
 from moorage.keystone.backend.reconcile.adoption.succession import source_digest, source_fields
 from moorage.keystone.backend.settings import causes, markers
 from moorage.openstack.identity.federation_models import IdentityProvider
@@ -13,8 +14,14 @@ from moorage.openstack.identity.federation_models import IdentityProvider
 from .state import FederationState
 
 
+def retention_by(state: FederationState) -> markers.Retention:
+    """Return the marker that the deletion of this backend leaves."""
+    in_effect = accepted_backend(state.in_effect) or state.in_effect
+    return markers.Retention(source_digest(in_effect), json_digest(state.in_effect.metadata.uid)[:8])
+
+
 def is_retained_in_domain(state: FederationState, provider: IdentityProvider) -> bool:
-    return bool(markers.retained_source(provider)) and provider.domain_id == state.domain_id
+    return markers.retention_of(provider) is not None and provider.domain_id == state.domain_id
 
 
 def held_return(state: FederationState, provider: IdentityProvider) -> HeldChange | None:
@@ -22,14 +29,15 @@ def held_return(state: FederationState, provider: IdentityProvider) -> HeldChang
     if state.inherits_domain:
         return None  # the claim to the domain covered the source of users
 
-    sources = (markers.retained_source(provider), source_digest(state.in_effect))
+    retention = markers.retention_of(provider)
+    sources = (retention.source if retention else "", source_digest(state.in_effect))
     revision = f"{ID_REVISION_PREFIX}{json_digest([provider.id, *sources])}"
     if sources[0] == sources[1] or is_forced(state.in_effect.metadata.annotations, revision):
         return None
 
     message = (
         f"identity provider {provider.id} belonged to an earlier backend, which identified users differently."
-        " With these settings, users may get new IDs or the accounts of earlier users. Restore the earlier values,"
-        " or set another identityProviderName"
+        " With these settings, users may get new IDs, or the accounts and roles of earlier users. Restore the earlier"
+        " values, or set another identityProviderName"
     )
     return HeldChange(causes.ADOPTION_DIFFERS, revision, message, source_fields(state.in_effect))
