@@ -65,13 +65,22 @@ def _needs_quotes(value: str) -> bool:
 
 def read_ini(text: str) -> dict[str, dict[str, str]]:
     """Invert `render_ini`. A multi-valued option keeps its last value."""
-    found: dict[str, dict[str, str]] = {}
-    section: dict[str, str] = {}
+    return {name: dict(options) for name, options in _read_sections(text).items()}
+
+
+def read_values(text: str, section: str, option: str) -> tuple[str, ...]:
+    """Return every value of a multi-valued option."""
+    return tuple(value for key, value in _read_sections(text).get(section, ()) if key == option)
+
+
+def _read_sections(text: str) -> dict[str, list[tuple[str, str]]]:
+    found: dict[str, list[tuple[str, str]]] = {}
+    section: list[tuple[str, str]] = []
     for line in text.split("\n"):
         key, separator, value = (part.strip() for part in line.partition("="))
         if line.startswith("["):
-            section = found.setdefault(line[1:-1], {})
+            section = found.setdefault(line[1:-1], [])
         elif separator:
             quoted = len(value) > 1 and value[0] == value[-1] == '"'
-            section[key] = (value[1:-1] if quoted else value).replace(r"\$", "$")
+            section.append((key, (value[1:-1] if quoted else value).replace(r"\$", "$")))
     return found

@@ -13,6 +13,7 @@ from tests.e2e.federation.detach_orders import ORDERS, attach_all, detach_in_ord
 from tests.e2e.federation.federated_keystone import ACME, CORP
 from tests.e2e.federation.machine import FederatedMachine
 
+from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.meta import JsonObject
 from moorage.kube import resources
 from moorage.runtime.projection import rolled_out
@@ -43,6 +44,8 @@ async def test_removing_the_proxy_image_allows_no_forged_login_and_is_reversible
     async with repeating(admin_login(env)) as admin_logins, repeating(forged_login(env, ACME, CORP)) as attacker:
         await attach_all(machine, api)
         await api.client.patch(KEYSTONE, api.key("keystone"), {"spec": {"federation": {"proxyImage": None}}})
+        revision = held_change_of(await api.until(KEYSTONE, "keystone", held_change_of)).revision
+        await api.client.patch(KEYSTONE, api.key("keystone"), {"metadata": {"annotations": {FORCE_ROLLOUT: revision}}})
         await api.until(resources.DEPLOYMENTS, "keystone", _has_no_sidecar)
         for name in (ACME, CORP):
             found = await api.until(BACKEND, name, holds("Ready", "False"))

@@ -421,7 +421,7 @@ UNJUDGED = {
             {under("fernet credentialKeys", "rotationSchedule maxActiveKeys suspend")}
             {under("passwordRotation", "enabled schedule suspend passwordLength")}
             {under("trustFlush", "schedule suspend args")}""",
-        "they need a federated backend, and without them fewer logins work": f"""
+        "they need a federated backend; see test_lost_federation.py": f"""
             {under("federation.proxyImage", _IMAGE)} federation.trustedDashboards""",
         "the test's image has no plugins, and their options are kept like those of extraConfig": under(
             "plugins", "name configSection config"

@@ -35,6 +35,8 @@ def _holds(state: KeystoneState, reported: Sequence[Condition]) -> Iterator[Held
     if why := endpoint_fault(state):
         yield HeldChange("PublicEndpointUnsupported", "", why, ("spec.bootstrap.publicEndpoint",))
 
+    if held := state.inputs.federation_hold:
+        yield held
     if held := held_network(state):
         yield held
     if held := connections.held_change(state):

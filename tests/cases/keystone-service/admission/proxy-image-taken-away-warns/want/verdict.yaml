@@ -1,5 +1,5 @@
 admitted: true
 errors: []
 warnings:
-- 'spec.federation.proxyImage: was removed: the OIDC and SAML backends of this Keystone are disabled, their users cannot log in, and the sidecar is then
-  removed; set it again to enable them'
+- 'spec.federation.proxyImage: changes from moorage/keystone-federation-proxy:2.4 to unset: nobody could log in through OIDC or SAML. Restore the lines.
+  While an OIDC or SAML backend is in use, the change is held back until forced with the annotation moorage.internal/force-rollout=ids-401565b0'
