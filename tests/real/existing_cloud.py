@@ -183,6 +183,11 @@ class ExistingCloud:
         is_json = text and "json" in response.headers.get_content_type()
         return Response(response.status, json.loads(text) if is_json else text, response.headers)
 
+    def flush_cache(self) -> None:
+        with socket.create_connection(("127.0.0.1", self.memcached_port)) as cache:
+            cache.sendall(b"flush_all\r\n")
+            assert cache.recv(4) == b"OK\r\n"
+
     def login(self, user: str, password: str, domain: str = "Default", scope: Any = None) -> Response:
         return self.request("POST", "/auth/tokens", login_body(user, password, domain, scope or None))
 

@@ -76,6 +76,11 @@ class MariaDb(Database):
         argv = [program(CLIENT, PACKAGE), "--no-defaults", f"--socket={self.socket}", "--user=root", "--batch"]
         return run_client([*argv, "--skip-column-names", "mysql"], text)
 
+    def dump(self) -> str:
+        """Return the statements that `sql` needs to replace Keystone's database with its current content."""
+        argv = ["mariadb-dump", "--no-defaults", f"--socket={self.socket}", "--user=root", "--single-transaction", NAME]
+        return f"USE {NAME};\n" + subprocess.check_output(argv, text=True)
+
     def is_blocked(self) -> bool:
         """Whether max_password_errors keeps the account from logging in with its right password."""
         argv = [program(CLIENT, PACKAGE), "--no-defaults", f"--socket={self.socket}", f"--user={USER}"]

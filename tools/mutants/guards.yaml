@@ -64,6 +64,15 @@ moorage/keystone/backend/settings/mappings/schema_version.py:
   tests: [tests/keystone/backend/settings/test_schema_version.py]
 moorage/keystone/backend/reconcile/federation/retention.py:
   tests: [tests/keystone/backend/reconcile/test_retention.py]
+moorage/keystone/backend/reconcile/federation/apply_retention.py:
+  tests: [tests/keystone/backend/reconcile/test_retention.py, tests/keystone/state/test_deployed.py]
+moorage/keystone/backend/reconcile/federation/apply_users.py:
+  tests: [tests/keystone/backend/reconcile/test_retention.py]
+  functions: [_own_users, find_leavers, withdraw, restore]
+moorage/keystone/service/holds/lost_federation.py:
+  tests: [tests/keystone/service/test_lost_federation.py]
+moorage/app/state/project_history.py:
+  tests: [tests/keystone/project/test_restored_database.py]
 moorage/keystone/backend/settings/compare/lost_lines.py:
   tests: [tests/keystone/backend/rollout/test_lost_lines.py]
 moorage/keystone/backend/settings/compare/lost_qualifiers.py:

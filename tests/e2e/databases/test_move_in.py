@@ -4,7 +4,6 @@ import base64
 import hashlib
 import hmac
 import json
-import subprocess
 from datetime import UTC, datetime
 
 import aiohttp
@@ -15,7 +14,6 @@ from tests.docs.commands import blocks
 from tests.e2e import example
 from tests.e2e.cloud import BACKEND, KEYSTONE, condition, holds
 from tests.e2e.databases.support import credentials
-from tests.real.database import NAME
 from tests.real.existing_cloud import existing_cloud
 from tests.real.mariadb import mariadb
 
@@ -68,8 +66,7 @@ def give_leela_a_project(cloud):
 
 
 def copy_database(source, target):
-    dump = ["mariadb-dump", "--no-defaults", f"--socket={source.socket}", "--user=root", "--single-transaction", NAME]
-    target.sql(f"USE {NAME};\n" + subprocess.check_output(dump, text=True))
+    target.sql(source.dump())
 
 
 def secret(name, data):

@@ -1,7 +1,6 @@
 """A state follows a real Keystone through a restore, past a clone, to a new address and through a rename."""
 
 import shutil
-import socket
 
 import pytest
 import yaml
@@ -46,13 +45,7 @@ def restore(cloud, folder):
     shutil.rmtree(cloud.database.data)
     shutil.copytree(folder, cloud.database.data)
     cloud.database.start()
-    flush_cache(cloud)
-
-
-def flush_cache(cloud):
-    with socket.create_connection(("127.0.0.1", cloud.memcached_port)) as cache:
-        cache.sendall(b"flush_all\r\n")
-        assert cache.recv(4) == b"OK\r\n"
+    cloud.flush_cache()
 
 
 @pytest.mark.parametrize("release", [30, 25])

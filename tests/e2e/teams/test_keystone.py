@@ -155,6 +155,30 @@ def test_removed_file_ends_access_and_a_restored_one_returns_it(teams):
     assert (teams.find("project", "leaving")["id"], teams.member_roles("leaving")) == (id, MEMBER)
 
 
+def test_project_that_a_restore_reopens_is_disabled_again(teams):
+    teams.declare("restored")
+    teams.apply()
+    id = teams.find("project", "restored")["id"]
+    robot = teams.create("user", name="robot", password="robot-password")
+    teams.cloud.admin("PUT", f"/projects/{id}/users/{robot}/roles/{teams.find('role', 'member')['id']}")
+
+    def robot_logs_in():
+        return teams.cloud.login("robot", "robot-password", scope={"project": {"id": id}}).status == 201
+
+    backup = teams.cloud.database.dump()
+    teams.remove("restored")
+    teams.apply()
+    assert not robot_logs_in()
+
+    teams.cloud.database.sql(backup)
+    teams.cloud.flush_cache()
+    assert (robot_logs_in(), teams.member_roles("restored")) == (True, MEMBER)
+
+    teams.apply()
+    assert (robot_logs_in(), teams.member_roles("restored")) == (False, set())
+    teams.check_plan_is_empty()
+
+
 def test_delete_waits_for_a_child_project(teams):
     teams.declare("course", deletionPolicy="Delete")
     teams.apply()

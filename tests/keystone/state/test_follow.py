@@ -9,7 +9,7 @@ import pytest
 from tests.crashpoints import Fence, Killed
 from tests.keystone.plan import clouds
 from tests.keystone.state.crashes import fenced
-from tests.keystone.state.harness import directory, open_site
+from tests.keystone.state.harness import back_up, directory, open_site, restore
 
 from moorage.apiserver.patch import merge_patch
 from moorage.app.state import file
@@ -33,22 +33,6 @@ def on_system(*roles):
 
 def owning(*roles):
     return merge_patch(provider(*roles), {"spec": {"roleOwnership": "All"}})
-
-
-def tables(site):
-    federated = ("providers", "mappings", "protocols", "groups", "roles", "grants")
-    cloud = site.cloud
-    return [cloud.domains, cloud.configs, cloud.services, *(getattr(cloud.federated, name) for name in federated)]
-
-
-def back_up(site):
-    return deepcopy(tables(site))
-
-
-def restore(site, backup):
-    for table, rows in zip(tables(site), deepcopy(backup), strict=True):
-        table.clear()
-        table.update(rows)
 
 
 def renamed(backend):
@@ -209,14 +193,13 @@ async def test_hidden_domains_keep_their_files_and_roles(site, keeps_folder):
         shutil.rmtree(site.out)
     before = files(site)
 
-    backup = back_up(site)
     for domain in hidden:
         del site.cloud.domains[domain["id"]]
     for _ in range(2):
         assert "DomainNotFound" in await site.change("apply", "--yes", status=1)
         assert files(site) == before
 
-    site.cloud.domains.update(backup[0])
+    site.cloud.domains.update({domain["id"]: domain for domain in hidden})
     await site.apply(clouds.adopting(directory()), acme)
     assert site.roles == {"reader"}
 

@@ -4,6 +4,7 @@ import json
 
 import pytest
 from tests.keystone.plan import clouds
+from tests.keystone.state.harness import back_up, directory, restore
 
 from moorage.apiserver.patch import merge_patch
 
@@ -43,3 +44,18 @@ async def test_one_plan_shows_the_withdrawal_and_one_the_return(site):
     output = await site.change("apply", "--yes")
     assert output.count(titles[0]) == 1
     assert (found.user_assignments, len(found.members)) == ([role], 1)
+
+
+async def test_roles_that_a_restore_brings_back_are_withdrawn_again(site):
+    await site.apply(directory(), clouds.oidc())
+    found = site.cloud.federated
+    found.give(found.log_in("acme", "ann"), "member")
+    backup = back_up(site)
+
+    site.declare(directory())
+    await site.change("apply", "--yes", "--prune")
+    restore(site, backup)
+
+    assert "NotDeclared" in await site.change("apply", "--yes", status=1)
+    await site.change("apply", "--yes", "--prune")
+    assert (found.user_assignments, found.providers["acme"]["enabled"]) == ([], False)

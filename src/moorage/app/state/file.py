@@ -27,12 +27,18 @@ _RESTORE: Final = "It was left as it is. Restore the latest copy, or move it awa
 
 
 class Past(BaseModel):
-    """An earlier revision, and what the next run removed: whole backends, and parts of `status.applied` by UID."""
+    """An earlier revision, and what the next run removed: whole resources, and parts of their `status.applied`.
+
+    The parts of a backend are listed by its UID, and those of a project by its ID in Keystone.
+    """
 
     revision: str
     backends: list[dict[str, Any]] = []
     groups: dict[str, list[dict[str, Any]]] = {}
     providers: dict[str, list[dict[str, Any]]] = {}
+    projects: list[dict[str, Any]] = []
+    members: dict[str, list[dict[str, Any]]] = {}
+    volume_types: dict[str, list[str]] = {}
 
     def joined(self, other: Past) -> Past:
         def lists(own: dict[str, list[Any]], more: dict[str, list[Any]]) -> dict[str, list[Any]]:
@@ -43,12 +49,15 @@ class Past(BaseModel):
                 "backends": [*self.backends, *other.backends],
                 "groups": lists(self.groups, other.groups),
                 "providers": lists(self.providers, other.providers),
+                "projects": [*self.projects, *other.projects],
+                "members": lists(self.members, other.members),
+                "volume_types": lists(self.volume_types, other.volume_types),
             }
         )
 
 
 class Step(BaseModel):
-    """New versions of some backends and projects, and what those backends no longer record."""
+    """New versions of some backends and projects, and what those no longer record."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 

@@ -10,6 +10,7 @@ from moorage.apiserver.patch import merge_patch
 from moorage.core.meta import JsonObject, is_terminating, key_of, text_at
 
 from .file import Past, State
+from .project_history import project_removals, restored_projects
 from .record import Record, domain_of
 
 MAX_REVISIONS: Final = 1000
@@ -21,7 +22,8 @@ def history_after(old: State, new: State) -> list[Past]:
     if old.revision not in ("", new.revision):
         history.append(Past(revision=old.revision))
     if history:
-        history[-1] = history[-1].joined(removals(old.backends, new.backends))
+        removed = removals(old.backends, new.backends).joined(project_removals(old.projects, new.projects))
+        history[-1] = history[-1].joined(removed)
 
     return history[-MAX_REVISIONS:]
 
@@ -61,7 +63,7 @@ def with_restored_objects(state: State, record: Record) -> State:
     kept = [obj for obj in state.backends if domain_of(obj) not in returned and key_of(obj) not in names]
 
     backends = [_restored(obj, undone) for obj in (*kept, *returned.values())]
-    return state.model_copy(update={"backends": backends})
+    return state.model_copy(update={"backends": backends, "projects": restored_projects(state.projects, undone)})
 
 
 def _restored(backend: JsonObject, undone: Sequence[Past]) -> JsonObject:

@@ -22,6 +22,7 @@ from moorage.openstack.identity.errors import IdentityError
 from .declare import Declaration
 from .file import State, Step, append_step, write_state
 from .history import history_after, removals
+from .project_history import project_removals
 from .published import published_in, released_in, save_published
 from .record import Record, check_unchanged, domains_of, new_revision, read_records, reclaimed_records, store_record
 
@@ -70,10 +71,10 @@ class Journal:
         if reclaimed_records(self.path, self.state, backends, records):
             return False
 
-        uids = {obj["metadata"]["uid"] for obj in backends}
-        previous = [obj for obj in self.state.backends if obj["metadata"]["uid"] in uids]
         projects = self._lasting(PROJECT.resource, keys[PROJECT.resource])
-        step = Step(backends=backends, projects=projects, removed=removals(previous, backends))
+        removed = removals(_earlier(self.state.backends, backends), backends)
+        removed = removed.joined(project_removals(_earlier(self.state.projects, projects), projects))
+        step = Step(backends=backends, projects=projects, removed=removed)
 
         # A failed append may leave half a line, after which only a whole save is safe.
         checksum, self._checksum, self._has_steps = self._checksum, "", True
@@ -153,6 +154,12 @@ class Journal:
         self._checksum = write_state(self.path, state)
         self._has_steps = False
         self.state = state
+
+
+def _earlier(stored: Iterable[JsonObject], changed: Iterable[JsonObject]) -> list[JsonObject]:
+    """Return the stored versions of the changed resources."""
+    uids = {obj["metadata"]["uid"] for obj in changed}
+    return [obj for obj in stored if obj["metadata"]["uid"] in uids]
 
 
 def _lasting_part(obj: JsonObject) -> JsonObject:

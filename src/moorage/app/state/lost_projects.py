@@ -1,39 +1,22 @@
-"""List the projects of a lost state whose files were removed before a new state replaced it."""
-
-from collections.abc import Iterator
+"""List the enabled projects that have no file, after a lost state or a restore that the history does not cover."""
 
 from moorage.app.plan.resources import Resources
-from moorage.core.meta import key_of
-from moorage.keystone.project.markers import UNKNOWN_INSTALLATION, marker_of, owner_name, owner_tag
-from moorage.keystone.project.ownership import reclaimed_ids
+from moorage.keystone.project.undeclared import undeclared_projects
 from moorage.openstack.identity.errors import IdentityError
+from moorage.openstack.identity.paging import read_list
 from moorage.openstack.identity.projects import project_in
 
 from .cloud import Cloud
 
 
-def undeclared_projects(cloud: Cloud, resources: Resources) -> Iterator[str]:
-    reclaimed = reclaimed_ids([resources.keystone, *resources.backends])
-    if not reclaimed:
-        return
-
+def projects_without_files(cloud: Cloud, resources: Resources) -> list[str]:
     try:
-        listing = cloud.api.read_list("/projects", "projects", {})
+        listing = read_list(cloud.read, "/projects", "projects", {})
     except IdentityError as error:
-        yield f"the replaced installation may have left projects enabled, which cannot be read: {error}"
-        return
+        return [f"removed projects may still be enabled, but the projects cannot be read: {error}"]
 
+    projects = map(project_in, listing.items)
+    found = list(undeclared_projects(projects, resources.keystone, resources.backends, resources.projects))
     if not listing.is_complete:
-        yield f"the replaced installation may have left further projects enabled: {listing.truncation}"
-
-    declared = {owner_tag(key_of(obj)) for obj in resources.projects}
-    for project in map(project_in, listing.items):
-        marker = marker_of(project)
-        if marker is None or marker.retention or marker.owner in declared or not project.enabled:
-            continue
-
-        if not {UNKNOWN_INSTALLATION, *reclaimed}.isdisjoint((marker.installation, *marker.backends)):
-            yield (
-                f"project {project.name!r} was created for KeystoneProject {owner_name(marker.owner)}, which has no"
-                " file, and stays enabled. To end its access, restore the file, apply it, and remove it again"
-            )
+        found.append(f"further removed projects may still be enabled: {listing.truncation}")
+    return found

@@ -1,6 +1,7 @@
 """Find the project of a resource in Keystone, and check that the resource may have it."""
 
 from collections import defaultdict
+from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Final
@@ -50,6 +51,10 @@ class Inventory:
     def get(self, id: str) -> Project | None:
         return self._by_id.get(id)
 
+    @property
+    def projects(self) -> Iterable[Project]:
+        return self._by_id.values()
+
     def may_have(self, domain: str, name: str) -> bool:
         """Whether Keystone may take this name for that of an existing project."""
         is_listed = any(folded(item.name) == folded(name) for item in self._indexed(domain, folded(name)))
@@ -75,7 +80,7 @@ class Inventory:
         return [self._by_id[id] for id in sorted(self._ids.get((domain, key), ())) if id in self._by_id]
 
 
-async def _read_inventory(identity: Identity) -> Inventory:
+async def read_inventory(identity: Identity) -> Inventory:
     inventory = Inventory()
     with suppress(IncompleteList):  # each resource then looks up its own
         inventory.domains = {item["name"]: item["id"] for item in await identity.pages("/domains", "domains", {})}
@@ -89,7 +94,7 @@ async def with_project(state: ProjectState, cloud: Cloud, obj: JsonObject, *, is
     """Add the domain and the project. The shared list suffices only for a project that is new or needs no change."""
     resource = state.resource
     identity = cloud.identity
-    inventory = await cloud.shared(INVENTORY, SHARED_FOR, lambda: _read_inventory(identity))
+    inventory = await cloud.shared(INVENTORY, SHARED_FOR, lambda: read_inventory(identity))
 
     found = inventory.get(resource.status.project_id or "")
     if found is None or is_edited or state.terminating or not _is_as_declared(state, found):

@@ -13,6 +13,7 @@ from moorage.core.meta import JsonObject, status_of, text_at, value_at
 from moorage.http.errors import HttpError
 from moorage.keystone.backend.clients.caches import tokens_of
 from moorage.keystone.backend.clients.keystone.deployed import password_of, shared_login
+from moorage.keystone.project.undeclared import check_projects
 from moorage.keystone.service import metrics
 from moorage.keystone.service.config.conf import declared_options
 from moorage.keystone.service.federation.proxy import HEALTH_CHECK_PATH
@@ -149,7 +150,8 @@ async def _run_checks(
         probes.append(url_probe(ctx, PUBLIC_ENDPOINT, keystone.public_endpoint, _is_settled(state)))
     api, *others = await asyncio.gather(*(ctx.probes.check(ctx, subject, probe) for probe in probes))
     writes = await _check_writes(ctx, state, api, identity, (login, pods))
-    return (api, *writes, *others)
+    projects = await check_projects(ctx, subject, identity) if api.passed else ()
+    return (api, *writes, *projects, *others)
 
 
 async def _check_writes(
