@@ -63,9 +63,9 @@ class ChangeLog:
         return cursor in self._revisions or not self._changes
 
     def digests_after(self, cursor: str) -> list[str]:
-        """Return the changes after a cursor, or all of them if the cursor is empty, expired or of another history."""
+        """Return each digest after a cursor once. An empty or expired cursor, or one of another history, gets all."""
         start = bisect_right(self._changes, self._revisions.get(cursor, 0), key=lambda change: change.revision)
-        return [change.digest for change in self._changes[start:]]
+        return list(dict.fromkeys(change.digest for change in self._changes[start:]))
 
     async def refresh(self, now: float) -> None:
         """Read the new changes, and drop those that no token can match at `now`. Calls must not overlap."""

@@ -55,7 +55,19 @@ async def test_list_names_no_user_project_or_grant(service):
 
     text = json.dumps(response.body)
     assert [name for name in ("alice", "bob", *(grant["id"][:8] for grant in grants)) if name in text] == []
-    assert (len(response["changes"]), len(set(response["changes"]))) == (4, 3)
+    assert len(response["changes"]) == 3
+
+
+async def test_repeated_change_is_listed_once_per_response(service, filter_clock):
+    cursor = ""
+    for _ in range(2):
+        for enabled in (False, True, False):
+            await service.update(enabled=enabled)
+        filter_clock.advance(0.5)
+
+        response = await poll(service, cursor)
+        assert len(response["changes"]) == 1
+        cursor = response["cursor"]
 
 
 async def test_proxies_may_not_cache_the_list(service):
