@@ -109,6 +109,12 @@ class Response(NamedTuple):
         return str(lookup(parse_json(self.body), "error", "message") or "the response gives no reason")
 
     @property
+    def is_identity_error(self) -> bool:
+        """Whether the delegation service or Keystone wrote this error, about a path that it knows."""
+        error = lookup(parse_json(self.body), "error")
+        return lookup(error, "title") is not None and lookup(error, "error") != "unknown_operation"
+
+    @property
     def retry_after(self) -> int:
         seconds = self.headers.get("Retry-After", "")
         return int(seconds) if re.fullmatch(r"[0-9]{1,9}", seconds) else 0
@@ -371,7 +377,7 @@ class Workload:
             auth["scope"] = scope  # a client that asks for another project must be refused, not given this one
 
         body = json.dumps({"auth": auth}).encode()
-        response = self._service.send(self._tokens_url + query, {"Content-Type": "application/json"}, body)
+        response = self._send(query, {"Content-Type": "application/json"}, body)
 
         if response.status == 401 and response.message.startswith("the workload's token was refused"):
             advice = explain_refusal(claims, self.name, time.time())
@@ -383,7 +389,15 @@ class Workload:
 
         gophercloud looks its token up where it logged in. The agent adds no credential of its own.
         """
-        return with_retries(lambda: self._service.send(self._tokens_url + query, headers), self._retry_seconds)
+        return with_retries(lambda: self._send(query, headers), self._retry_seconds)
+
+    def _send(self, query: str, headers: dict[str, str], body: bytes | None = None) -> Response:
+        """Treat a proxy's 404 as an outage. Clients would take it for a revoked token."""
+        response = self._service.send(self._tokens_url + query, headers, body)
+
+        if response.status == 404 and not response.is_identity_error:
+            raise TemporaryError(f"{self._service.host} has no route to the delegation service (404). Check the URL")
+        return response
 
 
 # The endpoint for clients

@@ -4,6 +4,7 @@ import asyncio
 import re
 import ssl
 from contextlib import asynccontextmanager, suppress
+from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -11,6 +12,7 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 from tests.agent.harness import COMMAND, python
+from tests.delegation.proxy_responses import PROXY_RESPONSES, web_response
 from tests.real.certificates import Authority
 from tests.real.environments import SYSTEM_PYTHON
 
@@ -111,6 +113,21 @@ async def test_temporary_failures_are_retried_and_refusals_are_not(cloud, start_
 
     script[:] = [401, 201]
     assert (await sidecar.log_in()).status == 401
+
+
+async def test_only_the_services_404_reaches_a_client(cloud, start_sidecar):
+    sidecar = await start_sidecar(cloud.url, "--retry-for=0", OS_CACERT=cloud.ca_file)
+    headers = {"X-Auth-Token": "a", "X-Subject-Token": "a"}
+    own = {"code": 404, "title": "Not Found"}
+    unrouted = [response for response in PROXY_RESPONSES.values() if response[0] == 404]
+
+    for response in (*unrouted, (404, {"error": own | {"error": "unknown_operation"}})):
+        cloud.respond = partial(web_response, *response)
+        assert (await sidecar.log_in()).status == 503
+        assert (await sidecar.request("GET", headers=headers)).status == 503
+
+    cloud.respond = partial(web_response, 404, {"error": own | {"error": "not_found"}})
+    assert (await sidecar.request("GET", headers=headers)).status == 404
 
 
 @pytest.mark.slow

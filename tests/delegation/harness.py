@@ -11,6 +11,7 @@ from typing import Any
 import aiohttp
 import pytest
 from aiohttp import web
+from tests.delegation.proxy_responses import web_response
 from tests.real.keystone import PASSWORD
 from tests.real.ports import free_port
 
@@ -198,7 +199,7 @@ class RecordingProxy:
         async def hook():
             if once:
                 del self.hooks[part]
-            return web.json_response(body, status=status)
+            return web_response(status, body)
 
         self.hooks[part] = hook
 

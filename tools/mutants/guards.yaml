@@ -432,8 +432,11 @@ moorage/delegation/grants/operations.py:
   tests: [tests/delegation/store/test_late_writes.py]
   functions: [_may_fence]
 moorage_auth/transport.py:
-  tests: [tests/delegation/integrations/test_failover.py]
-  functions: [is_node_failure, fail_over]
+  tests: [tests/delegation/integrations/test_failover.py, tests/delegation/integrations/test_plugins.py, tests/delegation/integrations/test_grant_client.py]
+  functions: [_is_own_error, is_node_failure, fail_over]
+moorage_auth/osc/responses.py:
+  tests: [tests/delegation/api/test_bulk_revocation.py]
+  functions: [absent_at_delegation]
 moorage_auth/plugins/credentials.py:
   tests: [tests/delegation/integrations/test_failover.py]
   functions: [send]

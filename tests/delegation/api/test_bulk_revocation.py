@@ -11,6 +11,7 @@ from keystoneauth1.session import Session
 from osc_lib.exceptions import CommandError
 from tests.delegation.commands import login_of, run
 from tests.delegation.harness import RecordingProxy, running_service
+from tests.delegation.proxy_responses import PROXY_RESPONSES
 from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone, static_user
 
 from moorage.cli.delegation.grants import _delete_matches
@@ -78,7 +79,7 @@ async def stored(service, ids):
 async def listed_as_remaining(revocation):
     with pytest.raises((MoorageError, CommandError)) as raised:
         await revocation
-    return re.findall(r"([0-9a-f]{32}): ", str(raised.value))
+    return re.findall(r"(?<!/)([0-9a-f]{32}): ", str(raised.value))
 
 
 async def test_a_grant_that_is_already_gone_counts_as_revoked(tmp_path, revoke):
@@ -93,11 +94,11 @@ async def test_a_grant_that_is_already_gone_counts_as_revoked(tmp_path, revoke):
         assert await stored(service, ids) == []
 
 
-@pytest.mark.parametrize("status", [403, 404, 429, 503])
-async def test_exactly_the_failed_grants_remain(tmp_path, revoke, status):
+@pytest.mark.parametrize("from_proxy", [(403, {}), (429, {}), *PROXY_RESPONSES.values()])
+async def test_exactly_the_failed_grants_remain(tmp_path, revoke, from_proxy):
     async with with_grants(tmp_path, 5) as (service, ids), behind_proxy(service) as (proxy, url):
         for failing in (ids[0], ids[3]):
-            proxy.respond(failing, status, {"message": "from a proxy"})
+            proxy.respond(failing, *from_proxy)
 
         assert await listed_as_remaining(revoke(url)) == await stored(service, ids) == [ids[0], ids[3]]
 

@@ -1,6 +1,7 @@
 """What the facade sends to Keystone, checked at a recording server. test_facade.py uses a real Keystone."""
 
 import random
+from functools import partial
 from types import SimpleNamespace
 from urllib.parse import unquote
 
@@ -8,6 +9,7 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 from tests.delegation.harness import running_service
+from tests.delegation.proxy_responses import PROXY_RESPONSES, web_response
 from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone, static_user
 from yarl import URL
 
@@ -105,8 +107,7 @@ async def test_no_path_leaves_the_base_url(service, keystone):
 @pytest.mark.parametrize(
     "response",
     [
-        lambda: web.Response(status=404, text="<h1>Not Found</h1>", content_type="text/html"),
-        lambda: web.json_response({"message": "no route"}, status=404),
+        *(partial(web_response, *response) for response in PROXY_RESPONSES.values()),
         lambda: web.Response(status=403, text="denied"),
         lambda: web.Response(text="<h1>Maintenance</h1>", content_type="text/html"),
         lambda: web.Response(status=302, headers={"Location": "/login"}),
@@ -118,6 +119,8 @@ async def test_a_proxys_response_is_retryable(service, keystone, response):
     for path in ("/v3/projects/p", "/v3/auth/tokens"):
         refused = await service.request("GET", path, token="service", headers={"X-Subject-Token": "alice"})
         assert refused.error == (503, "temporarily_unavailable")
+
+    assert (await service.request("HEAD", "/v3/projects/p", token="service")).status == 503
 
 
 async def test_delegated_token_reads_only_itself_and_never_reaches_keystone(service, keystone):

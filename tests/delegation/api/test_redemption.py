@@ -7,6 +7,7 @@ import pytest
 from joserfc import jwt
 from joserfc.jwk import KeySet
 from tests.delegation.harness import HEAT, spiffe_id, without_grace
+from tests.delegation.proxy_responses import PROXY_RESPONSES
 
 from moorage.delegation.store.base import Transaction
 
@@ -122,7 +123,12 @@ async def test_keystone_trouble_issues_nothing_and_disables_nothing(service, ali
         ("/role_assignments", 200, {"role_assignments": [row]}),
         ("/users/", 200, {"user": {"id": alice.id, "name": "alice", "domain_id": "default", "enabled": None}}),
         ("/users/", 200, {"user": {"id": alice.id, "name": "alice"}}),
-        ("/users/", 404, "no route"),
+        ("/users/", 404, {"error": {"message": f"no route for /v3/users/{alice.id}"}}),
+        *(
+            (path, *response)
+            for path in ("/users/", "/projects/", "/domains/", "/role_assignments")
+            for response in PROXY_RESPONSES.values()
+        ),
     ]
     for fault in faults:
         proxy.respond(*fault)

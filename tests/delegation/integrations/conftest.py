@@ -32,7 +32,7 @@ class Handler(BaseHTTPRequestHandler):
             return
 
         status, body, *headers = response
-        payload = json.dumps(body).encode()
+        payload = (body if isinstance(body, str) else json.dumps(body)).encode()
         self.send_response(status)
         for header in [("Content-Type", "application/json"), ("Content-Length", len(payload)), *headers]:
             self.send_header(*header)

@@ -48,7 +48,7 @@ class ScriptedService:
 
     def request(self, method, path, headers=None):
         assert method == "GET"
-        if path.startswith(LIST):
+        if path.startswith(JWKS):
             path, query = path.split("?")
             [self._after] = parse_qs(query, keep_blank_values=True)["after"]
 
@@ -56,7 +56,7 @@ class ScriptedService:
         if self.is_down:
             raise Unavailable("The service is down")
 
-        route = self.routes.get(path, (404, {}))
+        route = self.routes.get(path, REFUSED)
         return copy.deepcopy(route() if callable(route) else route)
 
     def count(self, *paths):

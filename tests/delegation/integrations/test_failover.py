@@ -17,7 +17,7 @@ TOKEN = "/v4/oauth2/default/token"
 DESCRIPTION = "/v3/auth/tokens"
 GRANTS = "/v4/service-grants"
 ISSUED = 200, {"access_token": "secret", "expires_in": 900}
-REFUSED = 401, {"error": "invalid_client"}
+REFUSED = 401, {"error": "invalid_client", "error_description": "refused"}
 CUT_OFF = 503, {}, ("Retry-After", "1")
 HANGS_UP = None
 

@@ -11,7 +11,9 @@ from joserfc.util import json_b64encode
 from keystonemiddleware.exceptions import ConfigurationError
 from oslo_config import cfg
 from tests.delegation.integrations.forged import BASE, KEYS, ON_BEHALF_OF, WORKLOAD, forge, roles
+from tests.delegation.integrations.scripted_service import EXPIRED, REFUSED
 from tests.delegation.integrations.wsgi import protect
+from tests.delegation.proxy_responses import each_proxy_response
 from tests.real.certificates import Authority
 from tests.real.process import poll
 
@@ -34,6 +36,7 @@ def build(peer):
     for domain in "ab":
         peer.routes[f"/v4/oauth2/{domain}/jwks"] = 200, {"keys": [KEYS[domain].as_dict(private=False)]}
         peer.routes[f"/v4/oauth2/{domain}/jwks/revocation"] = 200, {"revoked_jtis": []}
+    peer.routes["/v4/oauth2/c/jwks/revocation"] = REFUSED
     peer.routes["/v3"] = (
         200,
         {"version": {"id": "v3.14", "status": "stable", "links": [{"rel": "self", "href": f"{peer.url}/v3"}]}},
@@ -350,6 +353,26 @@ def test_never_uses_a_stale_document_if_caching_is_off(build, peer, frozen, path
     peer.routes[path] = healthy
     frozen.shift(2)
     assert call(token).status_code == 200
+
+
+@each_proxy_response
+@pytest.mark.parametrize("path", [JWKS, REVOCATIONS, CATALOG])
+def test_proxys_error_is_an_outage_and_no_revocation(build, peer, frozen, path, from_proxy):
+    call, token = build(token_cache_time=300), forge()
+    assert call(token).status_code == 200
+
+    peer.routes[path] = from_proxy
+    frozen.shift(55)
+    assert call(token).status_code == 200
+    frozen.shift(245)
+    assert call(token).status_code == 503
+
+
+@each_proxy_response
+def test_proxys_error_does_not_refuse_an_expired_token(build, peer, from_proxy):
+    peer.routes[EXPIRED] = from_proxy
+
+    assert build()(forge({"exp": int(time.time())}), {"X-Service-Token": "fernet"}).status_code == 503
 
 
 def test_follows_key_rotation_and_the_revocation_list(build, peer, frozen):

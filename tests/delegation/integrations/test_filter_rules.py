@@ -230,7 +230,6 @@ def test_only_small_jwts_are_cached(delegation):
     [
         ((200, LIVE_TOKEN), ACCEPTED),
         ((404, {"error": {"error": "not_found"}}), "exp"),
-        ((404, {"error": "from a proxy"}), "unavailable"),
         ((403, {"error": {"error": "forbidden"}}), "unavailable"),
         ((500, LIVE_TOKEN), "unavailable"),
         ((200, {}), "unavailable"),

@@ -5,11 +5,13 @@ from asyncio import to_thread
 import pytest
 from keystoneauth1 import exceptions
 from tests.delegation.harness import HEAT, running_service
+from tests.delegation.proxy_responses import PROXY_RESPONSES
 from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone
 
 from moorage_auth.exceptions import Unavailable
 from moorage_auth.grants import GrantClient
 from moorage_auth.plugins.credentials import Credentials
+from moorage_auth.transport import Transport
 
 GRANTS = "/v4/service-grants"
 CALLS = {
@@ -54,6 +56,13 @@ async def test_a_jwt_svid_finds_the_client_id(service, tmp_path):
     assert await to_thread(client.client_id) == service.client_ids["heat"]
 
 
+async def test_wrongly_rewritten_path_proves_no_absence(service):
+    transport = Transport(f"{service.public}/prefix")
+
+    with pytest.raises(Unavailable):
+        await to_thread(transport.request, "DELETE", f"{GRANTS}/g")
+
+
 def test_create_returns_a_reference(client, peer):
     peer.routes[GRANTS] = 201, {"service_grant": {"id": "g", "domain_id": "d"}}
     assert str(client.create("user-token", "p")) == "sg.g.d"
@@ -80,7 +89,8 @@ def test_an_unregistered_svid_proves_no_absence(client, peer, call):
 
 @pytest.mark.parametrize("call", CALLS)
 @pytest.mark.parametrize(
-    "response", [(200, {}), (201, {}), (404, {}), (401, {"error": {"code": 401}}), (502, {}), error(429, "limited")]
+    "response",
+    [(200, {}), (201, {}), (401, {"error": {"code": 401}}), error(429, "limited"), *PROXY_RESPONSES.values()],
 )
 def test_a_wrong_answer_is_retryable(client, peer, call, response):
     peer.routes |= {GRANTS: response, f"{GRANTS}/g": response}

@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from keystoneauth1 import exceptions, loading, token_endpoint
 from keystoneauth1.session import Session
+from tests.delegation.proxy_responses import each_proxy_response
 from tests.real.process import poll
 
 from moorage_auth.exceptions import GrantDisabled, OperationExpired, Unavailable
@@ -66,6 +67,17 @@ def test_an_outage_keeps_the_token_until_it_expires(connect, peer, frozen):
     assert len(peer.received(TOKEN)) == 2
 
 
+@each_proxy_response
+@pytest.mark.parametrize("path", [TOKEN, "/v3/auth/tokens"])
+def test_proxys_error_keeps_the_token(connect, peer, frozen, path, from_proxy):
+    session = connect()
+    session.get_token()
+
+    peer.routes[path] = from_proxy
+    frozen.shift(800)
+    assert session.get_token() == "secret-1"
+
+
 def test_waits_for_a_short_retry_after(connect, peer, monkeypatch):
     waits = []
     monkeypatch.setattr(time, "sleep", waits.append)
@@ -109,7 +121,7 @@ def test_on_behalf_of_exchanges_its_latest_valid_token(connect, peer, frozen):
     ]
     original = ("secret-0", "keystone")
     assert subjects == [original, ("secret-1", "access_token"), ("secret-2", "access_token"), original]
-    peer.routes[TOKEN] = 400, {"error": "invalid_grant"}
+    peer.routes[TOKEN] = 400, {"error": "invalid_grant", "error_description": "refused"}
     frozen.shift(900)
     with pytest.raises(OperationExpired):
         session.get_token()
@@ -175,8 +187,8 @@ def test_a_missing_agent_is_a_temporary_failure(connect, tmp_path):
 @pytest.mark.parametrize(
     ("response", "level"),
     [
-        ((400, {"error": "invalid_grant"}), "INFO"),
-        ((401, {"error": "invalid_client"}), "WARNING"),
+        ((400, {"error": "invalid_grant", "error_description": "refused"}), "INFO"),
+        ((401, {"error": "invalid_client", "error_description": "refused"}), "WARNING"),
         ((503, {}), "WARNING"),
     ],
 )

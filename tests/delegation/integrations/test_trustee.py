@@ -93,7 +93,7 @@ def test_reuse_needs_equal_options(token, other):
 
 def test_a_forgotten_grant_is_redeemed_again(token, peer):
     token()
-    peer.routes[TOKEN] = 403, {"error": "grant_disabled"}
+    peer.routes[TOKEN] = 403, {"error": "grant_disabled", "error_description": "refused"}
     SHARED.forget(GrantReference("g", "d"))
     with pytest.raises(GrantDisabled):
         token()

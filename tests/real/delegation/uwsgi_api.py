@@ -14,22 +14,31 @@ from pathlib import Path
 
 import requests
 from tests.real import glance
-from tests.real.environments import ROOT
+from tests.real.environments import ROOT, UV, run
 from tests.real.ports import free_port
 from tests.real.process import Command, poll, running
 from tests.real.unprivileged import program
 
 UWSGI = Path("/usr/bin/uwsgi_python3")
+EVENTLET = Path(__file__).with_name("eventlet.txt")
+"""The release that OpenStack 2025.2 pins."""
 APPLICATION = """\
 import json, os, pathlib
-import webob, webob.dec
-from moorage_auth import middleware
 
 settings = json.loads(pathlib.Path("settings.json").read_text())
+if settings["eventlet"]:
+    import eventlet
+    eventlet.monkey_patch()
+
+import requests, webob, webob.dec
+from moorage_auth import middleware
+
 assert middleware.__file__.startswith(settings["source"]), middleware.__file__
 
 @webob.dec.wsgify
 def echo(request):
+    if settings["eventlet"]:  # like Nova's call to Neutron
+        requests.get(settings["options"]["delegation_public_endpoint"] + "/healthz")
     return webob.Response(json=dict(request.headers))
 
 protected = middleware.filter_factory({}, **settings["options"])(echo)
@@ -71,16 +80,18 @@ def uwsgi_api(
     flags: Sequence[str] = (),
     before_fork: Sequence[str] = (),
     checkout: Path = ROOT,
+    eventlet: bool = False,
 ) -> Iterator[list[Worker]]:
     """Serve the filter of `checkout` with these paste options, and yield the workers.
 
-    The master sends the tokens in `before_fork` through the filter while it loads the application.
+    The master sends the tokens in `before_fork` through the filter while it loads the application. With `eventlet`,
+    the application patches the standard library, as Nova's API does up to 2025.2.
     """
     source = str(checkout / "packages/moorage-auth/src")
     folder.mkdir(parents=True)
     (folder / "api.py").write_text(APPLICATION)
     (folder / "settings.json").write_text(
-        json.dumps({"options": options, "before_fork": before_fork, "source": source})
+        json.dumps({"options": options, "before_fork": before_fork, "source": source, "eventlet": eventlet})
     )
 
     addresses = [f"127.0.0.1:{free_port()}" for _ in range(workers)]
@@ -90,6 +101,9 @@ def uwsgi_api(
     argv += ["--master", "--processes", str(workers), "--add-header", "Connection: close", *flags]
     for index, address in enumerate(addresses):
         argv += ["--http-socket", address, "--map-socket", f"{index}:{index + 1}"]
+
+    if eventlet:
+        run(UV, "pip", "install", "--python", venv, "--target", folder, "--no-deps", "--require-hashes", "-r", EVENTLET)
 
     variables = {"PATH": os.defpath, "HOME": str(folder), "PYTHONPATH": source}
     with running(Command("uwsgi", argv, folder, variables, signal.SIGINT)) as server:

@@ -32,6 +32,15 @@ def error_code(body: object) -> str | None:
     return code if isinstance(code, str) else None
 
 
+def _is_own_error(status: int, body: Json) -> bool:
+    """Whether the delegation service wrote an error response. A proxy's says nothing about a token or a grant."""
+    if status == 404:  # the service has another code for a path that it does not know
+        return error_code(body) == "not_found"
+
+    is_oauth_error = isinstance(body.get("error"), str) and "error_description" in body
+    return is_oauth_error or error_code(body) is not None
+
+
 def is_node_failure(error: Unavailable) -> bool:
     """Whether another node may succeed at once. A node that has lost a dependency sends 503 with `Retry-After: 1`."""
     return isinstance(error, Unreachable) or (error.http_status, error.retry_after) == (503, 1)
@@ -96,7 +105,7 @@ class Transport:
         json: Json | None = None,
         headers: dict[str, str] | None = None,
     ) -> tuple[int, Json]:
-        """Return the status and JSON body of a definite response, or raise Unavailable."""
+        """Return the status and JSON body of a success or of the service's own refusal, or raise Unavailable."""
         url = self.endpoint.rstrip("/") + path
         try:
             with self._session() as session:
@@ -105,7 +114,7 @@ class Transport:
                     url,
                     data=form,
                     json=json,
-                    headers=headers,
+                    headers={"Cache-Control": "no-cache", **(headers or {})},
                     verify=self.verify,
                     cert=self.cert,
                     timeout=(min(self.timeout, CONNECT_TIMEOUT), self.timeout),
@@ -127,8 +136,9 @@ class Transport:
             raise Unavailable(
                 f"{url} is unavailable", http_status=status, retry_after=int(delay) if delay.isdecimal() else 0
             )
-        if not isinstance(body, dict):
-            raise Unavailable(f"{url} did not return a JSON object; check the configured URL", http_status=status)
+        if not isinstance(body, dict) or (status >= 300 and not _is_own_error(status, body)):
+            message = f"{url} did not respond as the delegation service; check the configured URL and any proxy"
+            raise Unavailable(message, http_status=status)
         return status, body
 
     def _session(self) -> AbstractContextManager[requests.Session]:

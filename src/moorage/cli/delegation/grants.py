@@ -1,6 +1,7 @@
 """`moorage delegation grant`."""
 
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
@@ -250,13 +251,13 @@ def _delete_matches(cloud: Cloud, query: JsonObject, *, is_confirmed: bool) -> N
 
 def _delete_listed(cloud: Cloud, grants: Sequence[JsonObject]) -> None:
     from moorage.delegation.admin.cloud import bulk_requests
-    from moorage.openstack.responses import ignoring_gone
+    from moorage.openstack.responses import Absent
 
     revoked = []
     with bulk_requests("grants were not revoked", "revoking grants") as batch:
         for item in batch.each(grants, itemgetter("id")):
             with batch.attempt():
-                with ignoring_gone():
+                with suppress(Absent):  # it was visible, so it has been deleted since
                     cloud.request("DELETE", "service-grants", item["id"])
 
                 revoked.append(item)

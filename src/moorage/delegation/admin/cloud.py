@@ -2,7 +2,8 @@
 
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
-from typing import Final, cast
+from functools import partial
+from typing import Any, Final, cast
 from urllib.parse import parse_qsl, urlsplit
 
 from keystoneauth1 import exceptions
@@ -17,7 +18,7 @@ from moorage.core.meta import JsonObject
 from moorage.openstack.cloud_errors import translate
 from moorage.openstack.clouds import open_cloud
 from moorage.openstack.identity.requests import quoted
-from moorage.openstack.responses import send
+from moorage.openstack.responses import absent_at_heat, absent_at_keystone, send
 
 from .lookup import Lookup, Unknown, Unresolved, looks_like_id, only_match
 from .service_checks import Reply, log_in, read
@@ -87,7 +88,8 @@ class Cloud:
         def listing(collection: str, path: str, query: JsonObject) -> Iterator[JsonObject]:
             return self._iterate(collection, *path.split("/"), query=query)
 
-        return Lookup(self._session, listing, grants)
+        to_keystone = partial(send, self._session, is_absent=absent_at_keystone)
+        return Lookup(self._session, to_keystone, listing, grants)
 
     def find_service(self, name: str) -> JsonObject:
         client_id = self.lookup().service("service", name)
@@ -127,10 +129,11 @@ class Cloud:
 
     def read_keystone(self, *path: str, query: JsonObject | None = None) -> JsonObject:
         base = self._catalog_url("identity").rstrip("/").removesuffix("/v3")
-        return self._send("GET", f"{base}/v3", path, query=query)
+        return self._send("GET", f"{base}/v3", path, query=query, is_absent=absent_at_keystone)
 
     def read_heat(self, *path: str, query: JsonObject | None = None) -> JsonObject:
-        return self._send("GET", self._catalog_url("orchestration").rstrip("/"), path, query=query)
+        base = self._catalog_url("orchestration").rstrip("/")
+        return self._send("GET", base, path, query=query, is_absent=absent_at_heat)
 
     def _delegation_url(self) -> str:
         return (self._endpoint or self._catalog_url(SERVICE_TYPE)).rstrip("/").removesuffix("/v4")
@@ -156,11 +159,11 @@ class Cloud:
         path: tuple[str, ...],
         body: JsonObject | None = None,
         query: JsonObject | None = None,
-        headers: dict[str, str] | None = None,
+        **options: Any,
     ) -> JsonObject:
         url = "/".join([base, *map(quoted, path)])
         # A redirect would carry the token to another server.
-        response = send(self._session, url, method, json=body, params=query, headers=headers, redirect=False)
+        response = send(self._session, url, method, json=body, params=query, redirect=False, **options)
         try:
             return {} if response.status_code == 204 else dict(response.json())
         except TypeError, ValueError:

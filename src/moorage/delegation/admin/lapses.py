@@ -4,12 +4,11 @@ from collections.abc import Sequence
 from contextlib import suppress
 from functools import cache, cached_property
 
-from keystoneauth1.exceptions import NotFound
-
 from moorage.core.meta import JsonObject
 from moorage.delegation.grants.federation import find_lapse
 from moorage.delegation.grants.models import Lapse
 from moorage.delegation.identity.models import Membership, RoleAssignment, role_sources
+from moorage.openstack.responses import Absent
 
 from .cloud import Cloud
 
@@ -27,7 +26,7 @@ class OwnerLapses:
             return None
 
         for user_id in self._user_ids(project_id, owner):
-            with suppress(NotFound):  # a stack can outlive its owner and its project
+            with suppress(Absent):  # a stack can outlive its owner and its project
                 if lapse := self._lapse(project_id, user_id):
                     return lapse
         return None

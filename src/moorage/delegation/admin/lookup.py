@@ -18,6 +18,7 @@ from keystoneauth1.access import AccessInfo
 from keystoneauth1.exceptions import BadRequest, Forbidden, InvalidResponse, NotFound
 from keystoneauth1.identity import BaseIdentityPlugin
 from keystoneauth1.session import Session
+from requests import Response
 
 Json = dict[str, Any]
 Listing = Callable[[str, str, Json], Iterable[Json]]
@@ -60,10 +61,18 @@ def only_match(option: str, kind: str, text: str, ids: Iterable[str], fix: str =
 
 
 class Lookup:
-    """`grants` is the query for the grants to search. Leave it out when giving access: their names can be outdated."""
+    """Resolves names with the caller's own login.
 
-    def __init__(self, session: Session, listing: Listing, grants: Json | None = None) -> None:
+    Args:
+        send: sends a request to Keystone, and raises NotFound only for Keystone's own 404.
+        grants: the query for the grants to search. Leave it out when giving access: their names can be outdated.
+    """
+
+    def __init__(
+        self, session: Session, send: Callable[..., Response], listing: Listing, grants: Json | None = None
+    ) -> None:
         self._session = session
+        self._send = send
         self._listing = listing
         self._grant_query = grants
         self.warnings: list[str] = []
@@ -248,7 +257,7 @@ class Lookup:
 
         # A redirect would carry the token to another server.
         url = f"{auth_url.rstrip('/').removesuffix('/v3')}/v3/{path}"
-        response = self._session.get(url, params=query, redirect=False)
+        response = self._send(url, "GET", params=query, redirect=False)
         try:
             return dict(response.json())
         except (TypeError, ValueError):

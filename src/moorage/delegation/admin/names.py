@@ -8,6 +8,7 @@ from keystoneauth1 import exceptions
 
 from moorage.core.errors import MoorageError
 from moorage.core.meta import JsonObject
+from moorage.openstack.responses import Absent
 
 if TYPE_CHECKING:
     from .cloud import Cloud
@@ -60,7 +61,7 @@ class KeystoneNames:
 
         try:
             self._found[kind, id] = self._cloud.read_keystone(f"{kind}s", id).get(kind, {})
-        except exceptions.Forbidden, exceptions.NotFound:
+        except exceptions.Forbidden, Absent:
             self._found[kind, id] = {}
         except exceptions.ClientException, MoorageError:  # further attempts could lock the account
             self._warn_once("Keystone is unreachable or refuses the login")

@@ -5,13 +5,12 @@ from collections.abc import Sequence
 from contextlib import suppress
 from functools import cache, partial
 
-from keystoneauth1.exceptions import NotFound
-
 from moorage.batch import Batch
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.delegation.grants.models import Lapse
 from moorage.delegation.roles import Ceiling
+from moorage.openstack.responses import Absent
 
 from .cloud import Cloud
 from .heat_templates import Finding, needs_trust
@@ -41,7 +40,7 @@ def report(cloud: Cloud, trusts: Sequence[JsonObject], ceiling: Ceiling, batch: 
     for stack in batch.each(stacks, lambda stack: f"stack {stack['id']}"):
         with batch.attempt():
             lapse = lapses.of(stack["project"], stack["stack_owner"])
-            with suppress(NotFound):  # just deleted
+            with suppress(Absent):  # just deleted
                 rows.append(_row(stack, lost[stack["id"]], _search_templates(cloud, stack), lapse))
     return [row for row in rows if row["notes"]]
 

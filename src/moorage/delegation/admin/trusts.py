@@ -5,12 +5,11 @@ from contextlib import suppress
 from datetime import datetime, timedelta
 from functools import cache, partial
 
-from keystoneauth1.exceptions import NotFound
-
 from moorage.batch import Batch
 from moorage.core.errors import TransportError
 from moorage.core.meta import JsonObject
 from moorage.delegation.models import utcnow
+from moorage.openstack.responses import Absent
 
 from .ceiling import ceiling_of_service
 from .cloud import Cloud
@@ -34,7 +33,7 @@ def read_trusts(cloud: Cloud, batch: Batch) -> list[JsonObject]:
     name_of = cache(partial(user_name, cloud))
     trusts = []
     for summary in batch.each(listing["trusts"], trust_label):
-        with batch.attempt(), suppress(NotFound):  # expired, used up or just deleted
+        with batch.attempt(), suppress(Absent):  # expired, used up or just deleted
             trust = cloud.read_keystone("OS-TRUST", "trusts", summary["id"])["trust"]  # the list omits the roles
             trusts.append(trust | {"trustee": name_of(trust["trustee_user_id"])})
     return trusts
@@ -47,7 +46,7 @@ def trust_label(trust: JsonObject) -> str:
 def user_name(cloud: Cloud, user_id: str) -> str:
     try:
         return str(cloud.read_keystone("users", user_id)["user"]["name"])
-    except NotFound:
+    except Absent:
         return user_id
 
 

@@ -71,7 +71,9 @@ async def _routing_errors(request: web.Request, handler: Handler) -> web.StreamR
     error = request.match_info.http_exception
     if error is None:
         return await handler(request)
-    code = error.reason.lower().replace(" ", "_")
+
+    # Clients take `not_found` for a deleted object, but a proxy may only have rewritten the path wrongly.
+    code = "unknown_operation" if error.status == 404 else error.reason.lower().replace(" ", "_")
     response = error_response(ApiError(error.status, code, "no such operation; see /v4/openapi.json"), oauth=False)
     if "Allow" in error.headers:
         response.headers["Allow"] = error.headers["Allow"]

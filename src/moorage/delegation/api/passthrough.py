@@ -131,10 +131,18 @@ def _is_keystones_verdict(response: aiohttp.ClientResponse, content: bytes) -> b
         return False
     if response.status == 204 or "X-OpenStack-Request-ID" in response.headers:
         return True
-    if response.method == "HEAD":
-        return response.content_type == "application/json"
+    if response.method == "HEAD":  # without a body, only Keystone's `Vary` tells its error from a gateway's
+        is_keystones_error = "X-Auth-Token" in response.headers.get("Vary", "")
+        return response.content_type == "application/json" and (response.ok or is_keystones_error)
+
     try:
         body = orjson.loads(content)
     except orjson.JSONDecodeError:
         return False
-    return isinstance(body, dict) and (response.ok or isinstance(body.get("error", body.get("receipt")), dict))
+
+    match body:
+        case {"error": {"code": code, "title": _}}:
+            return bool(code == response.status)
+        case {"receipt": dict()}:
+            return True
+    return isinstance(body, dict) and response.ok

@@ -6,13 +6,14 @@ import logging
 from typing import Any
 
 from heat.engine.clients.os.keystone.heat_keystoneclient import KsClientWrapper
+from keystoneauth1.exceptions import NotFound, Unauthorized
 from keystoneclient.v3.client import Client  # type: ignore[import-untyped]
 
 from moorage_auth.plugins.trustee import SHARED
 from moorage_auth.reference import GrantReference, is_reference
 
 from .choice import choose
-from .errors import as_heat_errors
+from .errors import as_heat_errors, is_proxys_404
 from .issuer import HeatIssuer
 from .options import CONF, grant_client
 
@@ -87,8 +88,16 @@ class GrantBackend(KsClientWrapper):  # type: ignore[misc]
         except ValueError:
             return  # it names nothing to delete
         if reference is None:
-            super().delete_trust(trust_id)
+            self._delete_keystone_trust(trust_id)
             return
         SHARED.forget(reference)
         with as_heat_errors():
             grant_client(self.context).delete(reference.grant_id)
+
+    def _delete_keystone_trust(self, trust_id: str) -> None:
+        """Heat's own method takes every 404 for a deleted trust, which would leave the trust usable in silence."""
+        try:
+            self.client.trusts.delete(trust_id)
+        except (NotFound, Unauthorized) as error:
+            if is_proxys_404(error):
+                raise

@@ -7,9 +7,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from heat.common import exception
-from keystoneauth1.exceptions import HttpError
+from keystoneauth1.exceptions import HttpError, NotFound
 
 from moorage_auth.exceptions import Unavailable
+from moorage_auth.osc.responses import absent_at_keystone
 
 from .choice import Refused
 
@@ -33,6 +34,11 @@ def as_heat_errors() -> Iterator[None]:
         raise exception.Forbidden(action=f"a service grant or a trust: {error}") from None
     except HttpError as error:
         raise exception.Forbidden(action=f"a service grant: {reason(error)}") from None
+
+
+def is_proxys_404(error: BaseException | None) -> bool:
+    """Whether one of Heat's own requests got a 404 that Keystone did not write."""
+    return isinstance(error, NotFound) and error.response is not None and not absent_at_keystone(error.response)
 
 
 def reason(error: HttpError) -> str:

@@ -18,7 +18,7 @@ from moorage_auth.transport import Json
 
 from .authority import Problem, application_credential_of, redeem_grant, without_labels
 from .choice import Credential, Lifetime, Refused, Request
-from .errors import reason
+from .errors import is_proxys_404, reason
 from .options import CONF, grant_client, trustee
 
 LOG = logging.getLogger(__name__)
@@ -136,10 +136,14 @@ def _attempt(action: str) -> Iterator[None]:
     """Raise Refused for a definite refusal, and Unavailable for any other failure of a remote call."""
     try:
         yield
-    except (BadRequest, Unauthorized, Forbidden, NotFound) as error:
-        raise Refused(f"Heat cannot {action}: {reason(error)}") from None
-    except (exception.AuthorizationFailure, exception.MissingCredentialError) as error:
-        raise Refused(f"Heat cannot {action}: {error}") from None
-    except ClientException as error:
+    except (ClientException, exception.AuthorizationFailure, exception.MissingCredentialError) as error:
+        # Heat reports any 404 for a new trust as missing roles.
+        is_unrouted = is_proxys_404(error) or is_proxys_404(error.__context__)
+
+        if isinstance(error, (BadRequest, Unauthorized, Forbidden, NotFound)) and not is_unrouted:
+            raise Refused(f"Heat cannot {action}: {reason(error)}") from None
+        if isinstance(error, exception.HeatException) and not is_unrouted:
+            raise Refused(f"Heat cannot {action}: {error}") from None
+
         LOG.warning("Cannot %s: %s", action, error)
         raise Unavailable(f"cannot {action}") from None

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import logging
-import sys
 import threading
 from collections import OrderedDict
 from collections.abc import Callable, Hashable
@@ -12,6 +11,8 @@ from time import monotonic
 from typing import Generic, NamedTuple, Protocol, TypeVar
 
 from moorage_auth.exceptions import TokenRejected, Unavailable
+
+from .background import threads_run_while_idle
 
 LOG = logging.getLogger(__name__)
 FAILURE_SECONDS = 2
@@ -136,7 +137,7 @@ class Refresher:
         return self._read_locks[hash(source.shared) % len(self._read_locks)]
 
     def _start_background_read(self, source: Source, read: Callable[[float], R]) -> None:
-        if not _threads_run_while_idle() or self._recent_failure(source):
+        if not threads_run_while_idle() or self._recent_failure(source):
             return
 
         with self._background_lock:
@@ -155,8 +156,3 @@ class Refresher:
         finally:
             with self._background_lock:
                 self._in_background.discard(source.shared)
-
-
-def _threads_run_while_idle() -> bool:
-    """False under uWSGI without `enable-threads`. It stops threads between requests, which looks like an outage."""
-    return bool(getattr(sys.modules.get("uwsgi"), "has_threads", True))

@@ -73,16 +73,17 @@ class Issuers:
         return issuer
 
     def _keys(self, domain_id: str, body: Json, known: dict[str, jwt.PyJWK]) -> dict[str, jwt.PyJWK]:
-        """Return the keys that the list names. It outranks the key set, which a proxy may cache for minutes."""
+        """Return the keys that the list names, and fetch the key set only if one of them is new."""
         if body["key_ids"] is None:
-            return self._fetch_keys(domain_id)
+            return self._fetch_keys(domain_id, body["time"])
 
         key_ids = set(_member(body, "key_ids", str))
-        keys = known if key_ids <= known.keys() else self._fetch_keys(domain_id)
+        keys = known if key_ids <= known.keys() else self._fetch_keys(domain_id, body["time"])
         return {key_id: key for key_id, key in keys.items() if key_id in key_ids}
 
-    def _fetch_keys(self, domain_id: str) -> dict[str, jwt.PyJWK]:
-        keys = _member(self._fetch(f"/v4/oauth2/{domain_id}/jwks"), "keys", dict)
+    def _fetch_keys(self, domain_id: str, listed_at: float) -> dict[str, jwt.PyJWK]:
+        # Many proxies ignore a request's `no-cache`, but none has a copy under a new URL.
+        keys = _member(self._fetch(f"/v4/oauth2/{domain_id}/jwks?after={listed_at}"), "keys", dict)
         try:
             return {key["kid"]: jwt.PyJWK(key, ALGORITHM) for key in keys if key.get("crv") == "P-256"}
         except (jwt.PyJWTError, KeyError, TypeError, ValueError):

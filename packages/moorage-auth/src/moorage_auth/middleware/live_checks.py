@@ -9,7 +9,7 @@ from typing import NamedTuple
 from urllib.parse import quote
 
 from moorage_auth.exceptions import TokenRejected, Unavailable
-from moorage_auth.transport import Json, Transport, error_code
+from moorage_auth.transport import Json, Transport
 
 from .changes import UNCHANGED, Changes
 from .claims import require, v3_token
@@ -68,7 +68,7 @@ class LiveChecks:
 
         headers = {"X-Auth-Token": own_token, "X-Subject-Token": token.text}
         status, body = self._transport.request("GET", f"{prefix}/v3/auth/tokens?allow_expired=1", headers=headers)
-        require(not (status == 404 and error_code(body)), "exp: expired too long ago, or no longer authorized")
+        require(status != 404, "exp: expired too long ago, or no longer authorized")
         if status != 200 or not isinstance(body.get("token"), dict):
             raise Unavailable("Cannot validate an expired token with this service's account", http_status=status)
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import NamedTuple, cast
 
 from keystoneauth1.discover import EndpointData
-from keystoneauth1.exceptions import HttpError, NotFound
+from keystoneauth1.exceptions import HttpError
 from keystoneauth1.identity import BaseIdentityPlugin
 from keystoneauth1.session import Session
 from osc_lib.command import command
@@ -21,6 +21,7 @@ from . import service_checks
 from .client import Client, Workload
 from .files import read_file
 from .findings import Finding, judge_api, judge_comparison
+from .responses import Absent
 
 _JWT = re.compile(r"([\w-]+\.[\w-]+)(?:\.([\w-]*))?", re.ASCII)
 
@@ -124,7 +125,7 @@ def _read_token(path: str) -> _Token:
 def _compare(client: Client, workload: Workload, token: _Token) -> Json:
     try:
         return client.compare_token(workload, token.unsigned)
-    except NotFound:
+    except Absent:
         grants = client.grants(project_id=workload.project_id, grantee_type="workload", enabled="true")
         names = sorted({grant["grantee"]["name"] for grant in grants})
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 from typing import Any, NamedTuple
 from urllib.parse import parse_qsl, quote, urlsplit
 
@@ -13,7 +14,7 @@ from requests import Response
 from moorage_auth.transport import Json
 
 from .lookup import Lookup
-from .responses import PATIENCE_SECONDS, send
+from .responses import PATIENCE_SECONDS, absent_at_keystone, send
 
 _GRANTS_PER_PAGE = 500
 """Five times the service's default, because Keystone validates the token for every page."""
@@ -48,7 +49,8 @@ class Client:
         self._base = f"{self.endpoint}/v4"
 
     def lookup(self, grants: Json | None = None) -> Lookup:
-        return Lookup(self.session, self._list, grants)
+        to_keystone = partial(send, self.session, is_absent=absent_at_keystone)
+        return Lookup(self.session, to_keystone, self._list, grants)
 
     def services(self) -> Iterator[Json]:
         return self._list("delegatable_services", "delegatable-services", {})

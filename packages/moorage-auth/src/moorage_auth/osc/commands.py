@@ -5,12 +5,12 @@ from __future__ import annotations
 import argparse
 import sys
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager, nullcontext, suppress
 from datetime import datetime, timezone
 from functools import partial
 from typing import Any
 
-from keystoneauth1.exceptions import BadRequest, ClientException, Forbidden, NotFound
+from keystoneauth1.exceptions import BadRequest, ClientException, Forbidden
 from osc_lib.cli.format_columns import DictColumn, ListColumn
 from osc_lib.command import command
 from osc_lib.exceptions import CommandError
@@ -24,7 +24,7 @@ from .findings import printable
 from .grant_filters import INCOMPLETE, add_filter_options, grant_filters, is_search
 from .lookup import Unresolved, looks_like_id
 from .progress import counted
-from .responses import ignoring_gone
+from .responses import Absent
 from .workload_options import add_workload_options, missing_service_account, workload_grantee
 
 Table = tuple[Sequence[str], Iterable[Any]]
@@ -379,7 +379,7 @@ class DeleteGrant(command.Command):
 
         try:
             client.delete_workload(Workload(project_id, name))
-        except NotFound:
+        except Absent:
             raise CommandError(
                 f"--workload: you can see no grant of '{name}' on project {project_id}."
                 " See 'openstack service grant list'."
@@ -419,7 +419,7 @@ class DeleteGrant(command.Command):
         is_for_workload = grant_id.startswith(_WORKLOAD_GRANT_PREFIX)
         workload = Workload.of(listed or client.get_grant(grant_id)) if is_for_workload else None
 
-        with ignoring_gone() if listed else nullcontext():
+        with suppress(Absent) if listed else nullcontext():
             client.delete_grant(grant_id)
         return workload
 

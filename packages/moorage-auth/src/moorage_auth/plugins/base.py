@@ -7,7 +7,6 @@ import dataclasses
 import json
 import logging
 import random
-import re
 import time
 from collections.abc import Sequence
 from typing import Any, NoReturn
@@ -29,7 +28,6 @@ REFUSAL_MEMORY = 10
 MAX_BACKOFF = 300
 MAX_BLOCKING_WAIT = 5
 ATTEMPTS = 3
-OAUTH_ERROR_CODE = re.compile(r"[a-z_]+")
 _jitter = random.SystemRandom().uniform
 
 
@@ -104,7 +102,7 @@ class DelegationPlugin(BaseIdentityPlugin):
                 raise Unavailable("The token response lacks access_token or expires_in; check auth_url")
             description = transport.fail_over(lambda: transport.describe_token(token))
         if description is None:
-            # A proxy may have answered. If access was really lost, the next token request says why.
+            # If access was really lost, the next token request says why.
             raise Unavailable("The delegated token was rejected right after it was issued; try again")
         # The server counts from the start of the current second.
         lifetime = max(lifetime - 1, lifetime / 2)
@@ -117,7 +115,7 @@ class DelegationPlugin(BaseIdentityPlugin):
     def _refusal(self, status: int, body: Json) -> exceptions.HttpError:
         code = body.get("error")
         description = str(body.get("error_description", "check auth_url"))
-        if not isinstance(code, str) or not OAUTH_ERROR_CODE.fullmatch(code):
+        if not isinstance(code, str):
             return Unavailable(f"{self.auth_url} did not answer as a token endpoint; check the URL", http_status=status)
         kind: type[exceptions.HttpError]
         if code == "grant_disabled":
