@@ -31,6 +31,10 @@ class Panel:
         await self.page.fill("#id_password", password)
         await self.follow(self.page.locator("#loginBtn"))
 
+    async def log_out(self):
+        await self.page.locator(".user-menu > .dropdown-toggle").click()
+        await self.follow(self.page.get_by_text("Sign Out"))
+
     async def follow(self, control):
         async with self.page.expect_navigation():
             await control.click()

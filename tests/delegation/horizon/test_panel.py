@@ -1,11 +1,11 @@
 """The panel in real Horizon and Chromium. The first test runs in CI, on the newest Horizon."""
 
 import asyncio
-import html
 import re
 import uuid
 from contextlib import AsyncExitStack, ExitStack
 from datetime import UTC, datetime, time, timedelta
+from time import monotonic
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -14,6 +14,7 @@ from aiohttp.test_utils import RawTestServer
 from playwright.async_api import expect
 from tests.delegation.harness import RecordingProxy, without_grace
 from tests.delegation.horizon.panel import PATH, Panel, horizon_with_panel
+from tests.delegation.proxy_responses import PROXY_RESPONSES
 from tests.delegation.workloads import harness as workloads
 from tests.real.chromium import chromium, profile
 from tests.real.horizon import LOCK
@@ -49,8 +50,13 @@ async def api(service):
 
 
 @pytest.fixture
-async def log_in(cloud, api, lock, tmp_path):
-    files = {"local_settings.d/_50_test.py": SETTINGS.format(url=api.url, page_size=PAGE_SIZE)}
+def page_size():
+    return PAGE_SIZE
+
+
+@pytest.fixture
+async def log_in(cloud, api, lock, page_size, tmp_path):
+    files = {"local_settings.d/_50_test.py": SETTINGS.format(url=api.url, page_size=page_size)}
     with ExitStack() as servers:
         url = servers.enter_context(horizon_with_panel(tmp_path / "horizon", cloud.url, files, lock))
         async with chromium() as browser, AsyncExitStack() as profiles:
@@ -107,7 +113,7 @@ async def test_a_user_creates_sees_and_revokes_a_grant(service, cloud, log_in, l
 
     question = await panel.revoke(grant_id)
     assert grant_id in question
-    assert AS_TEXT in question or AS_TEXT in html.unescape(question)  # Horizon 24 escapes it twice
+    assert AS_TEXT in question
 
     assert await panel.rows() == {}
     assert (await service.redeem(grant)).error == (400, "invalid_grant")
@@ -493,6 +499,11 @@ async def test_a_filter_finds_the_rows_that_show_a_name(start, service, cloud, l
     assert await panel.filter("Service", "csi") == {csi}
     assert await panel.filter("Service", "another csi") == set()
 
+    for field, text, hint in (("Service", "hea", "whole name"), ("Project ID", "my lab", "search by name")):
+        assert await panel.filter(field, text) == set()
+        assert hint in await panel.page.locator("table").inner_text()
+        assert await panel.messages("danger") == ""
+
 
 @on_releases()
 async def test_a_status_is_chosen_from_a_list(service, cloud, log_in):
@@ -513,16 +524,19 @@ async def test_a_status_is_chosen_from_a_list(service, cloud, log_in):
 
 
 @on_releases()
-async def test_the_actions_stay_on_a_narrow_screen(service, cloud, log_in, tmp_path):
+async def test_the_status_and_the_actions_stay_on_a_narrow_screen(service, cloud, log_in, tmp_path):
     user = cloud.user("member")
     grant = await service.grant(user, description="Heat stack web")
+    await service.update(enabled=False)
     panel = await log_in(user)
 
-    for width in (1200, 1000, 800, 400):
+    for width in (1280, 1200, 1024, 800, 375):
         await panel.page.set_viewport_size({"width": width, "height": 900})
         await panel.page.screenshot(path=tmp_path / f"{width}.png")
         for button in await panel.page.locator(".actions_column .btn, .table_actions .btn").all():
             await expect(button).to_be_in_viewport(ratio=0.99)
+        for cell in await panel.page.locator("tr[data-object-id] td").all():
+            await expect(cell).to_be_in_viewport(ratio=0.99)
 
     await panel.revoke(grant["id"])
     assert await panel.rows() == {}
@@ -548,3 +562,185 @@ async def test_a_long_name_wraps_between_words(service, cloud, log_in, tmp_path)
         }"""
     )
     assert broken_words == []
+
+
+async def another_tab(panel):
+    return Panel(await panel.page.context.new_page(), panel.url)
+
+
+@on_releases()
+@pytest.mark.parametrize("logs_in_again", [True, False], ids=["new session", "ended session"])
+async def test_a_request_from_an_earlier_session_gives_an_error(service, cloud, log_in, logs_in_again):
+    user = cloud.user("member")
+    grant = await service.grant(user)
+    panel = await log_in(user)
+    form = await another_tab(panel)
+    await form.page.goto(f"{panel.url}{PATH}end_operations/")
+    await form.wait_for_scripts()
+    await form.page.select_option("#id_service", label="heat")
+    dialog = await another_tab(panel)
+    await dialog.open()
+    await dialog.fill_form("End Operations", "heat")
+
+    tab = await another_tab(panel)
+    await tab.open()
+    await tab.log_out()
+    if logs_in_again:
+        await tab.log_in(user.name, PASSWORD, "Default")
+
+    await panel.ask_to_revoke(grant["id"])
+    for page, button in (
+        (panel.page, ".modal .btn-danger"),
+        *((tab.page, "input[type=submit]") for tab in (dialog, form)),
+    ):
+        await page.locator(button).click()
+        await expect(page.locator(".alert-danger:visible")).to_contain_text("may still be active", timeout=15_000)
+        await expect(page.locator(".modal.loading:visible")).to_have_count(0)
+    assert await service.state(grant) == "enabled"
+
+    await panel.open()
+    if not logs_in_again:
+        await panel.log_in(user.name, PASSWORD, "Default")
+    await panel.revoke(grant["id"])
+    assert await panel.rows() == {}
+
+
+@on_releases()
+async def test_a_form_works_on_a_page_of_its_own(service, cloud, api, log_in):
+    user = cloud.user("member")
+    chain = await service.exchange(user.token)
+    panel = await log_in(user)
+    await panel.page.goto(f"{panel.url}{PATH}create/")
+    await panel.wait_for_scripts()
+    submit = panel.page.locator("input[type=submit]")
+
+    await panel.page.select_option("#id_service", label="heat")
+    await submit.click()
+    await expect(panel.page.locator(".has-error")).to_contain_text("required", timeout=15_000)
+
+    await panel.page.get_by_text("member", exact=True).click()
+    await panel.follow(submit)
+    assert len(await panel.rows()) == 1
+
+    await panel.page.goto(f"{panel.url}{PATH}end_operations/")
+    await panel.wait_for_scripts()
+    await panel.page.select_option("#id_service", label="heat")
+    await panel.follow(submit)
+    assert (await service.renew(chain.token)).error == (400, "invalid_grant")
+
+
+@on_releases()
+async def test_the_status_is_what_a_redemption_would_find(service, cloud, proxy, log_in):
+    user = cloud.user("member", "operator")
+    home = user.project_id
+    grants = {"reduced": await service.grant(user, roles=[{"name": "member"}, {"name": "operator"}])}
+    projects = {name: cloud.create("project", name=uuid.uuid4().hex) for name in ("left", "disabled", "deleted")}
+    for name, project_id in projects.items():
+        user.assign("member", on=f"projects/{project_id}")
+        token = user.login({"project": {"id": project_id}})
+        grants[name] = await service.grant(user, project_id=project_id, token=token, roles=[{"name": "member"}])
+    ids = {name: grant["id"] for name, grant in grants.items()}
+
+    user.assign("operator", on=f"projects/{home}", method="DELETE")
+    user.assign("member", on=f"projects/{projects['left']}", method="DELETE")
+    cloud.update("project", projects["disabled"], enabled=False)
+    cloud.call("DELETE", f"/projects/{projects['deleted']}")
+    panel = await log_in(user)
+
+    rows = await panel.rows()
+    assert (rows[ids["reduced"]]["Status"], rows[ids["reduced"]]["Roles"]) == (
+        "Active",
+        "member, operator (not usable)",
+    )
+    assert rows[ids["left"]]["Roles"] == "member (not usable)"
+    for name, cause in (("left", "lacks these roles"), ("disabled", "is disabled"), ("deleted", "is missing")):
+        assert re.match(f"Paused.*{cause}", rows[ids[name]]["Status"])
+    assert await panel.filter("Status", "Paused") == {ids[name] for name in projects}
+    assert await panel.filter("Status", "Active") == {ids["reduced"]}
+
+    proxy.respond("/role_assignments", 503, {})
+    await panel.filter("Project", "")
+    assert {row["Status"].partition(":")[0] for row in (await panel.rows()).values()} == {"Unknown"}
+
+    proxy.hooks.clear()
+    assert [(await service.redeem(grant)).status for grant in grants.values()] == [200, 403, 403, 403]
+
+
+@on_releases()
+async def test_a_proxys_error_is_no_revocation(service, cloud, api, log_in):
+    user = cloud.user("member")
+    grant = await service.grant(user)
+    panel = await log_in(user)
+
+    for response in PROXY_RESPONSES.values():
+        api.respond(grant["id"], *response, once=True)
+        await panel.revoke(grant["id"])
+
+        assert re.search("may still be active.*unavailable", await panel.messages("danger"))
+        assert await panel.messages("warning") == await panel.messages("success") == ""
+        await panel.open()
+
+
+@on_releases()
+async def test_a_hung_service_gives_an_error_within_30_seconds(service, cloud, api, log_in):
+    async def hang():
+        await is_repaired.wait()
+
+    user = cloud.user("member")
+    grant_ids = [(await service.grant(user))["id"] for _ in range(5)]
+    panel = await log_in(user)
+    is_repaired = asyncio.Event()
+    api.hooks["/v4"] = hang
+
+    await panel.ask_to_revoke(*grant_ids)
+    started = monotonic()
+    await panel.confirm()
+    waited = monotonic() - started
+    is_repaired.set()
+
+    assert waited < 30
+    assert re.search("1 grant may still be active.*4 grants may still", await panel.messages("danger"), re.DOTALL)
+
+
+@on_releases()
+async def test_the_form_explains_a_changed_project_and_a_distant_date(service, cloud, log_in):
+    user = cloud.user("member")
+    panel = await log_in(user)
+    dialog = panel.page.locator(".modal:visible")
+    submit = dialog.locator("input[type=submit]")
+    await panel.fill_form("Create Grant", "heat", "member", expires_on="9999-12-31")
+
+    await submit.click()
+    await expect(dialog.locator(".has-error")).to_contain_text(re.compile("earlier day|must end by"), timeout=15_000)
+
+    other = cloud.create("project", name=uuid.uuid4().hex)
+    user.assign("member", on=f"projects/{other}")
+    await (await another_tab(panel)).page.goto(f"{panel.url}/auth/switch/{other}/?next={PATH}")
+    await dialog.locator("#id_expires_on").fill("")
+    await submit.click()
+    await expect(dialog.locator(".alert-danger")).to_contain_text("Your project has changed", timeout=15_000)
+
+    await panel.open()
+    assert await panel.rows() == {}
+
+
+@on_releases()
+@pytest.mark.parametrize("page_size", [20])
+async def test_many_revocations_put_the_warning_first_and_give_a_count(service, cloud, api, log_in, tmp_path):
+    user = cloud.user("member")
+    grant_ids = [(await service.grant(user, description=f"Heat stack web-{n}"))["id"] for n in range(20)]
+    panel = await log_in(user)
+    await panel.page.set_viewport_size({"width": 1280, "height": 650})
+
+    await panel.ask_to_revoke(*grant_ids)
+    await expect(panel.page.locator(".modal .btn-danger")).to_be_in_viewport(ratio=0.99)
+    await panel.page.screenshot(path=tmp_path / "confirmation.png", animations="disabled")
+    question = await panel.page.locator(".modal .modal-body").inner_text()
+    assert re.match(r"Whatever depends on .* cannot be undone\.\s+Selected grants: 20\s", question)
+
+    api.respond(grant_ids[0], 503, {})
+    await panel.confirm()
+    await panel.page.screenshot(path=tmp_path / "outcome.png")
+    error, success = await panel.page.locator(".messages .alert").all_text_contents()
+    assert f"1 grant may still be active: {grant_ids[0]}" in error
+    assert success.split() == ["Success:", "Revoked", "19", "grants."]

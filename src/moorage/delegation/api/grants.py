@@ -12,6 +12,7 @@ from moorage.core.meta import JsonObject
 from moorage.delegation.context import Context
 from moorage.delegation.errors import Unavailable, invalid_request
 from moorage.delegation.grants import creation, models, operations, search
+from moorage.delegation.grants.checks import Check, Checks
 from moorage.delegation.grants.limits import second_hop_warnings
 from moorage.delegation.grants.models import GrantCreateBody, GrantQuery, PausedReason
 from moorage.delegation.workloads.comparison import ComparisonBody, compare
@@ -33,6 +34,8 @@ class Grant(models.Grant):
     notice: str | None = None
     """Text to show to the grantor: about such a membership, or services that a new limited grant may lack. Both fields
     are absent unless they apply."""
+    check: Check | None = None
+    """What a redemption would find now. Only a list with `X-Check-Access: true` has it, unless Keystone fails."""
 
 
 async def create_grant(ctx: Context, request: web.Request) -> web.Response:
@@ -60,10 +63,13 @@ async def list_grants(ctx: Context, request: web.Request) -> web.Response:
     query = read_query(request, GrantQuery)
     caller = await user_or_service(ctx, request)
 
-    grants, more = await search.list_grants(ctx, caller, query)
+    # An older node ignores a header, but would refuse a parameter.
+    checks = Checks(ctx) if request.headers.get("X-Check-Access") == "true" else None
+
+    grants, more = await search.list_grants(ctx, caller, query, checks)
 
     markers = [search.marker_of(grant, query) for grant in grants]
-    views = dict(zip(markers, await _views(ctx, request, grants), strict=True))
+    views = dict(zip(markers, await _views(ctx, request, grants, checks), strict=True))
     is_complete = await search.is_complete(ctx, caller, query)
     return page_response(request, query, "service_grants", views, more, complete=is_complete)
 
@@ -101,11 +107,14 @@ async def compare_token(ctx: Context, request: web.Request) -> web.Response:
     return json_response({"comparison": orjson.Fragment(comparison.to_bytes())})
 
 
-async def _views(ctx: Context, request: web.Request, grants: Sequence[models.Grant]) -> list[JsonObject]:
+async def _views(
+    ctx: Context, request: web.Request, grants: Sequence[models.Grant], checks: Checks | None = None
+) -> list[JsonObject]:
     url = f"{request.app[LISTENER].endpoint}/v4/service-grants"
     paused = await operations.paused_reasons(ctx, grants)
     clients = await operations.grantee_clients(ctx, grants)
     names = {id: client.policy.display_name for id, client in clients.items() if client}
+    checked = await checks.of(grants) if checks else {}
 
     views = []
     for grant in grants:
@@ -113,6 +122,8 @@ async def _views(ctx: Context, request: web.Request, grants: Sequence[models.Gra
         view["paused_reason"] = paused.get(grant.id)
         view["grantee_name"] = names.get(grant.grantee_client_id or "")
         view["links"] = {"self": f"{url}/{grant.id}"}
+        if grant.id in checked:
+            view["check"] = checked[grant.id].model_dump(mode="json")
         if not grant.services:
             del view["services"]
         if grant.workload:

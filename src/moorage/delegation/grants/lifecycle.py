@@ -1,7 +1,7 @@
 """Check grants against Keystone, and pause, disable or purge those that can no longer be used."""
 
 import time
-from collections.abc import AsyncIterable
+from collections.abc import AsyncIterable, Hashable
 from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
@@ -126,12 +126,12 @@ async def _reduce_access(
     return replace(access, roles=roles) if roles else Refusal("role_above_ceiling")
 
 
-async def preview_access(ctx: Context, grant: Grant) -> Access | Refusal:
-    """Like `granted_access` for a workload's grant, but start no grace period and disable nothing."""
+async def preview_access(ctx: Context, grant: Grant, ceiling: Ceiling = NO_CEILING) -> Access | Refusal:
+    """Like `granted_access`, but start no grace period and disable nothing."""
     if refusal := check_record(grant, time.time()):
         return refusal
 
-    reading = await _read_access(ctx, grant, NO_CEILING, await ctx.keystone.implied_roles.get())
+    reading = await _read_access(ctx, grant, ceiling, await ctx.keystone.implied_roles.get())
     return reading.result
 
 
@@ -204,13 +204,7 @@ async def check_grants(ctx: Context, grants: AsyncIterable[Grant], *, sweeping: 
             continue
 
         implied = await ctx.keystone.implied_roles.get()  # ends the loop if all of Keystone is down
-        authority = (
-            grant.subject,
-            *grant.role_ids,
-            required_credential(grant, ctx.config.delegation),
-            grant.workload and grant.id,
-            grant.federation,
-        )
+        authority = authority_of(ctx, grant)
         try:
             if authority not in results:
                 results[authority] = await _read_access(ctx, grant, NO_CEILING, implied)
@@ -222,6 +216,12 @@ async def check_grants(ctx: Context, grants: AsyncIterable[Grant], *, sweeping: 
 
     if failures:
         raise next(iter(failures.values()))
+
+
+def authority_of(ctx: Context, grant: Grant) -> Hashable:
+    """Identify everything on which the check of an enabled grant depends, apart from its client."""
+    credential_id = required_credential(grant, ctx.config.delegation)
+    return grant.subject, *grant.role_ids, credential_id, grant.workload and grant.id, grant.federation
 
 
 async def disable_client_grants(ctx: Context, client_id: str, limit: int | None = None) -> None:

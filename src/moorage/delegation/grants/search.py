@@ -12,7 +12,8 @@ from moorage.delegation.identity.caller import AuthType, Caller
 from moorage.delegation.workloads.models import WorkloadGrantee
 from moorage.delegation.workloads.rules import resolve_issuer
 
-from .models import Grant, GrantQuery, PausedReason, Status
+from .checks import Checks
+from .models import Grant, GrantQuery, Status
 from .operations import grantee_clients, is_visible, paused_reasons
 from .repository import ALL_GRANTS, age_marker, index
 from .rules import check_record
@@ -22,8 +23,13 @@ _MAX_EXAMINED: Final = 2000
 _INDEXED_FILTERS: Final = ("grantor_user_id", "project_id", "grantee_client_id", "domain_id")
 
 
-async def list_grants(ctx: Context, caller: Caller, query: GrantQuery) -> tuple[list[Grant], str | None]:
-    """Return a page in scan order, and the marker from which to continue if there may be more."""
+async def list_grants(
+    ctx: Context, caller: Caller, query: GrantQuery, checks: Checks | None = None
+) -> tuple[list[Grant], str | None]:
+    """Return a page in scan order, and the marker from which to continue if there may be more.
+
+    With `checks`, the filter by status uses their results instead of the stored state.
+    """
     filters = _attributes(query)
     prefixes = await _listable_indexes(ctx, caller, query, filters)
 
@@ -33,8 +39,10 @@ async def list_grants(ctx: Context, caller: Caller, query: GrantQuery) -> tuple[
     more = None
     async for ids in batches(ctx, prefixes, query, size):
         grants = [grant for grant in await ctx.grants.get_many(list(ids.values())) if _has_parties(ctx, grant, query)]
-        for grant in await _filter_as_displayed(ctx, grants, query):
-            if filters.items() <= grant.attributes().items() and await is_visible(ctx, caller, grant):
+        grants = [grant for grant in grants if filters.items() <= grant.attributes().items()]
+        grants = await _filter_by_name(ctx, grants, query)
+        for grant in await _filter_by_status(ctx, caller, grants, query, checks):
+            if await is_visible(ctx, caller, grant):
                 if len(found) == query.limit:
                     return found, marker_of(found[-1], query)
                 found.append(grant)
@@ -110,8 +118,7 @@ def _has_parties(ctx: Context, grant: Grant, query: GrantQuery) -> bool:
     return not query.key_id or any(key.kid == query.key_id for key in grantee.keys)
 
 
-async def _filter_as_displayed(ctx: Context, grants: list[Grant], query: GrantQuery) -> list[Grant]:
-    """Apply the filters by name and status."""
+async def _filter_by_name(ctx: Context, grants: list[Grant], query: GrantQuery) -> list[Grant]:
     named_ids = (query.named_ids or "").split(",")
 
     def matches(requested: str | None, id: str | None, name: str | None) -> bool:
@@ -124,11 +131,21 @@ async def _filter_as_displayed(ctx: Context, grants: list[Grant], query: GrantQu
         clients = await grantee_clients(ctx, grants)
         grants = [grant for grant in grants if matches(query.grantee_name, *_grantee(grant, clients))]
 
-    if query.status:
-        paused = await paused_reasons(ctx, grants)
-        grants = [grant for grant in grants if _status(grant, paused.get(grant.id)) == query.status]
-
     return grants
+
+
+async def _filter_by_status(
+    ctx: Context, caller: Caller, grants: list[Grant], query: GrantQuery, checks: Checks | None
+) -> list[Grant]:
+    if not query.status:
+        return grants
+
+    refusals: dict[str, str | None] = dict(await paused_reasons(ctx, grants))
+    if checks:  # a caller must not cause requests to Keystone for grants that they cannot see
+        visible = [grant for grant in grants if await is_visible(ctx, caller, grant)]
+        refusals |= {id: check.refusal for id, check in (await checks.of(visible)).items()}
+
+    return [grant for grant in grants if _status(grant, refusals.get(grant.id)) == query.status]
 
 
 def _grantee(grant: Grant, clients: dict[str, Client | None]) -> tuple[str | None, str | None]:
@@ -143,10 +160,10 @@ def _words(name: str) -> list[str]:
     return name.casefold().split()
 
 
-def _status(grant: Grant, paused_reason: PausedReason | None) -> Status:
-    if check_record(grant, time.time()):
+def _status(grant: Grant, refusal: str | None) -> Status:
+    if check_record(grant, time.time()) or refusal in ("revoked", "grantee_removed"):
         return "disabled"
-    return "paused" if paused_reason else "active"
+    return "paused" if refusal else "active"
 
 
 async def _listable_indexes(ctx: Context, caller: Caller, query: GrantQuery, filters: JsonObject) -> list[str]:

@@ -19,6 +19,7 @@ from keystoneauth1.token_endpoint import Token
 from openstack_dashboard.api.base import url_for
 
 from moorage_auth.osc.client import Client, Workload
+from moorage_auth.osc.responses import Absent, Unrouted
 from moorage_auth.transport import Json, TlsAdapter
 
 _TIMEOUT: Final = 15
@@ -43,6 +44,10 @@ class RequestFailed(Exception):
         self.status = status
 
 
+class NotFound(RequestFailed):
+    """The service itself reports that the object is gone, or that the user may not see it."""
+
+
 def endpoint(request: HttpRequest) -> str:
     """Return the service's URL, or "" if this cloud has none."""
     if url := getattr(settings, "MOORAGE_DELEGATION_URL", ""):
@@ -59,6 +64,12 @@ def domain_token(request: HttpRequest) -> str:
     return str(access.auth_token) if access and _ADMIN_ROLES & {name.lower() for name in access.role_names} else ""
 
 
+def refusal_of(grant: Json) -> str | None:
+    """Why an enabled grant does not work: as the service has just checked, or else as it last saw."""
+    refusal: str | None = grant["check"]["refusal"] if "check" in grant else grant.get("paused_reason")
+    return refusal
+
+
 def may_revoke(request: HttpRequest, grant: Json) -> bool:
     """Whether the default policy lets the session's token delete a grant that it can see. The service decides."""
     if request.user.id in (grant["grantor_user_id"], grant["grantee"].get("user_id")):
@@ -66,7 +77,7 @@ def may_revoke(request: HttpRequest, grant: Json) -> bool:
     if request.user.system_scoped:
         return "admin" in _roles(request)
 
-    if not grant["enabled"] or grant.get("paused_reason") in _GRANTOR_LEFT:
+    if not grant["enabled"] or refusal_of(grant) in _GRANTOR_LEFT:
         return True
 
     # Members see each other's grants to workloads. Other grants are visible only to users who may delete them.
@@ -85,26 +96,30 @@ def _roles(request: HttpRequest) -> set[str]:
 
 
 @contextmanager
-def client(request: HttpRequest, *, for_domain: bool = False, patience: float = 0) -> Iterator[Client]:
+def client(
+    request: HttpRequest, *, for_domain: bool = False, timeout: float = _TIMEOUT, patience: float = 0
+) -> Iterator[Client]:
     """Yield a client, and turn its failures into RequestFailed. A request waits `patience` seconds for a rate limit."""
     url = endpoint(request)
     token = domain_token(request) if for_domain else request.user.token.id
     if not token:
         raise RequestFailed(_("You do not administer your domain."))
     verify = False if settings.OPENSTACK_SSL_NO_VERIFY else settings.OPENSTACK_SSL_CACERT or True
-    session = Session(Token(url, token), verify=verify, timeout=_TIMEOUT, redirect=False)
+    headers = {"X-Check-Access": "true"}
+    session = Session(Token(url, token), verify=verify, timeout=timeout, redirect=False, additional_headers=headers)
     session.session.mount("https://", TlsAdapter())
     try:
         yield Client(session, url, patience)
     except (ClientException, LookupError, TypeError, ValueError) as error:  # a proxy may send any body
         _log.warning("A request to the delegation service at %s failed: %s", url, error)
-        raise RequestFailed(_describe(error), getattr(error, "http_status", None)) from error
+        kind = NotFound if isinstance(error, Absent) else RequestFailed
+        raise kind(_describe(error), getattr(error, "http_status", None)) from error
     finally:
         session.session.close()
 
 
 def _describe(error: Exception) -> str:
-    if not isinstance(error, HttpError) or error.http_status >= 500:
+    if not isinstance(error, HttpError) or isinstance(error, Unrouted) or error.http_status >= 500:
         return str(_("The delegation service is unavailable. Try again later."))
     if error.http_status == 401:
         return str(_("The delegation service did not accept your session. Log in again."))

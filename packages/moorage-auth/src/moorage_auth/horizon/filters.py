@@ -57,6 +57,15 @@ class Filter:
         ids.append(self._text.split()[-1])  # a row can also show a bare ID, "User ID" or "Workload NAME"
         return {self._field: self._text, "named_ids": ",".join(ids)}
 
+    @property
+    def hint(self) -> str:
+        """The table's text if no row matches, or "" if the user typed no filter."""
+        if not self._text or not self._field or self._field.startswith(_STATUS):
+            return ""
+        if self._field in _NAME_COLUMNS:
+            return str(_("No grant matches. Enter the whole name, as the table shows it."))
+        return str(_("No grant matches this ID. To search by name, choose the filter Project or User."))
+
     def accepts(self, row: GrantRow) -> bool:
         if not self._text or self._field not in _NAME_COLUMNS:
             return True

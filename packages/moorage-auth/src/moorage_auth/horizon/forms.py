@@ -20,6 +20,7 @@ from moorage_auth.transport import Json
 from . import api
 
 _PRIVILEGED_ROLES = ("admin", "service")
+_LAST_YEAR = 9000
 _KEY = re.compile(r"\A[0-9a-f]{32}\Z")
 
 
@@ -82,7 +83,6 @@ class CreateGrantForm(ServiceForm):
     # With `max_length`, the browser would silently cut pasted text.
     description = forms.CharField(label=_("Description"), validators=[MaxLengthValidator(255)], required=False)
     idempotency_key = forms.RegexField(_KEY, widget=forms.HiddenInput)
-    # The API refuses the form if the user has switched to another project since it was shown.
     project_id = forms.CharField(widget=forms.HiddenInput)
 
     def __init__(self, request: HttpRequest, *args: Any, **kwargs: Any) -> None:
@@ -113,6 +113,10 @@ class CreateGrantForm(ServiceForm):
 
     def clean(self) -> dict[str, Any]:
         data: dict[str, Any] = super().clean()
+        if data.get("project_id") != self.request.user.project_id:
+            message = _("Your project has changed to %s since you opened this form. Reload the page and start again.")
+            raise forms.ValidationError(message % self.request.user.project_name)
+
         allowed = self.roles_by_service.get(data.get("service"))
         if allowed == []:
             self.add_error("service", _("This service may hold none of your roles on the project."))
@@ -130,6 +134,9 @@ class CreateGrantForm(ServiceForm):
             if day > latest:
                 message = _("A grant for this service must end by %s. Leave the date empty for the longest time.")
                 raise forms.ValidationError(message % latest.isoformat())
+
+        if day and day.year > _LAST_YEAR:
+            raise forms.ValidationError(_("Choose an earlier day, or leave the date empty for the longest time."))
         return day
 
     def submit(self, delegation: Client, data: dict[str, Any]) -> str:

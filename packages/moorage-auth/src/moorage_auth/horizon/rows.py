@@ -14,6 +14,8 @@ from django.utils.translation import gettext_lazy as _
 from moorage_auth.osc.client import Workload
 from moorage_auth.transport import Json
 
+from .api import refusal_of
+
 _DISABLED: Final = {
     "expired": _("Expired"),
     "role_lost": _("Disabled: the user lost these roles, or the project was deleted"),
@@ -30,6 +32,7 @@ _PAUSED: Final = {
     "service_grants_off": _("Paused: the service may not use grants"),
     "cross_domain_off": _("Paused: the service no longer serves this domain"),
     "role_above_ceiling": _("Paused: the service may hold none of these roles"),
+    "foreign_domain": _("Paused: the cloud no longer allows grants on another domain's project"),
     "workloads_off": _("Paused: grants to workloads are turned off"),
     "issuer_not_accepted": _("Paused: the cloud no longer accepts this issuer or its keys"),
 }
@@ -95,10 +98,18 @@ class GrantRow:
 
 
 def _roles_and_limit(grant: Json) -> str:
-    roles = ", ".join(role["name"] for role in grant["roles"])
+    roles = ", ".join(_role(grant, role) for role in grant["roles"])
     if "services" not in grant:
         return roles
     return str(_("%(roles)s (only %(services)s)") % {"roles": roles, "services": ", ".join(grant["services"])})
+
+
+def _role(grant: Json, role: Json) -> str:
+    check = grant.get("check")
+    is_known = check and check["refusal"] in (None, "role_lost")
+    if is_known and role["id"] not in grant["check"]["role_ids"]:
+        return str(_("%s (not usable)") % role["name"])
+    return str(role["name"])
 
 
 def _status(grant: Json, expires_at: datetime | None) -> str:
@@ -106,6 +117,6 @@ def _status(grant: Json, expires_at: datetime | None) -> str:
         return str(_DISABLED.get(reason, reason))
     if expires_at and expires_at <= timezone.now():
         return str(_DISABLED["expired"])  # the service marks it a little later
-    if reason := grant.get("paused_reason"):
-        return str(_PAUSED.get(reason, reason))
-    return str(_("Active"))
+    if reason := refusal_of(grant):
+        return str(_PAUSED.get(reason) or _DISABLED.get(reason, reason))
+    return str(_("Active") if "check" in grant else _("Unknown: the user's access could not be checked"))

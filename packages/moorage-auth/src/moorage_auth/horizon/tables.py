@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import re
 import uuid
-from collections import defaultdict
 from datetime import datetime
-from http import HTTPStatus
-from time import monotonic
+from typing import Any
 from urllib.parse import quote_plus
 
 from django.http import HttpRequest, HttpResponse
@@ -16,17 +14,14 @@ from django.utils import timezone
 from django.utils.html import format_html, format_html_join
 from django.utils.translation import gettext_lazy as _
 from django.utils.translation import ngettext_lazy
-from horizon import messages, tables
-
-from moorage_auth.osc.client import Workload
+from horizon import tables
 
 from . import api
 from .filters import FilterGrants
+from .revocation import Revocation
 from .rows import GrantRow
 
 URLS = "horizon:identity:service_grants"
-_PATIENCE_SECONDS = 20
-"""How long a batch waits for rate limits. The page must respond before a proxy's timeout, which is often 30 seconds."""
 _LONG_WORD = re.compile(r"([^\s-]{21,})")
 
 
@@ -88,60 +83,12 @@ class RevokeGrant(tables.DeleteAction):
         return row is None or row.revocable
 
     def handle(self, table: GrantsTable, request: HttpRequest, obj_ids: list[str]) -> HttpResponse:
-        names = api.session_names(request)
-        revoked = []
-        failed = defaultdict(list)
-        deadline = monotonic() + _PATIENCE_SECONDS
+        revocation = Revocation(request, for_domain=table.for_domain)
         for grant_id in obj_ids:
-            try:
-                with api.client(request, for_domain=table.for_domain, patience=deadline - monotonic()) as delegation:
-                    row = GrantRow.of(delegation.get_grant(grant_id), names)
-                    delegation.delete_grant(grant_id)
-                revoked.append(row)
-            except api.RequestFailed as error:
-                failed[error.status, str(error)].append(grant_id)
-
-        if revoked:
-            messages.success(request, f"{self.action_past(len(revoked))}: {', '.join(row.name for row in revoked)}")
-        for (status, reason), grant_ids in failed.items():
-            _report_failure(request, grant_ids, status, reason)
-        for workload in sorted({row.workload for row in revoked if row.workload}):
-            _report_remaining(request, workload, for_domain=table.for_domain)
+            revocation.revoke(grant_id)
+        revocation.report()
 
         return redirect(request.path)  # the first page, because the current one may now be empty
-
-
-def _report_failure(request: HttpRequest, grant_ids: list[str], status: int | None, reason: str) -> None:
-    values = {"ids": ", ".join(grant_ids), "reason": reason}
-    if status == HTTPStatus.NOT_FOUND:  # also the response for a grant that the user may not see
-        text = _("Not found: %(ids)s. Such a grant is already revoked, or is not visible from your current project.")
-        messages.warning(request, text % values)
-    else:
-        messages.error(request, _("These grants may still be active: %(ids)s. %(reason)s") % values)
-
-
-def _report_remaining(request: HttpRequest, workload: Workload, *, for_domain: bool) -> None:
-    """Show a message about the grants that the workload still has.
-
-    A workload keeps its access until its last grant is revoked.
-    """
-    values = {"name": workload.name}
-    try:
-        with api.client(request, for_domain=for_domain) as delegation:
-            rows = [GrantRow.of(grant, {}) for grant in delegation.enabled_grants(workload)]
-    except api.RequestFailed as error:
-        values["error"] = str(error)
-        messages.warning(request, _("The workload %(name)s may have other grants. %(error)s") % values)
-        return
-
-    if rows:
-        values["grants"] = ", ".join(_("%(id)s from %(user)s (%(status)s)") % vars(row) for row in rows)
-        messages.warning(request, _("These grants of the workload %(name)s remain: %(grants)s") % values)
-    elif not for_domain and api.sees_all_grants(request, workload):
-        messages.info(request, _("No grant of the workload %(name)s remains, so it can no longer log in.") % values)
-    else:
-        text = _("The workload %(name)s may have grants from other users. Members of its project can see them.")
-        messages.warning(request, text % values)
 
 
 def _time(moment: datetime | None) -> str:
@@ -168,29 +115,36 @@ def _description_and_id(row: GrantRow) -> str:
     return str(format_html('{}<div class="grant-id">{}</div>{}', row.description or "", row.id, lines))
 
 
+class LabeledColumn(tables.Column):
+    """Repeats its title in each cell, for a narrow screen, which shows a grant as a card."""
+
+    def __init__(self, transform: object, *, verbose_name: str, **options: Any) -> None:
+        label = {"data-label": verbose_name}
+        super().__init__(transform, verbose_name, cell_attributes_getter=lambda _data: label, **options)
+
+
 class SelectableRow(tables.Row):
     def can_be_selected(self, row: GrantRow) -> bool:
         return row.revocable
 
 
 class GrantsTable(tables.DataTable):
-    """The view sets `previous` and `following`, the markers of the adjacent pages, and `failed`."""
+    """The view sets `previous` and `following`, the markers of the adjacent pages, and `empty_message`."""
 
     for_domain = False
-    failed = False
-    previous = following = ""
+    previous = following = empty_message = ""
 
-    description = tables.Column(
+    description = LabeledColumn(
         _description_and_id, verbose_name=_("Description and ID"), classes=("grant-description",)
     )
-    service = tables.Column(lambda row: _wrappable(row.service), verbose_name=_("Service"))
-    project = tables.Column(lambda row: _wrappable(row.project), verbose_name=_("Project"))
-    user = tables.Column(lambda row: _wrappable(row.user), verbose_name=_("Acts For"))
-    roles = tables.Column(lambda row: _wrappable(row.roles), verbose_name=_("Roles"))
-    created = tables.Column(lambda row: _time(row.created_at), verbose_name=_("Created"), classes=("grant-time",))
-    expires = tables.Column(lambda row: _time(row.expires_at), verbose_name=_("Expires"), classes=("grant-time",))
-    last_used = tables.Column(lambda row: _time(row.last_used_at), verbose_name=_("Last Used"), classes=("grant-time",))
-    state = tables.Column("status", verbose_name=_("Status"))
+    service = LabeledColumn(lambda row: _wrappable(row.service), verbose_name=_("Service"))
+    project = LabeledColumn(lambda row: _wrappable(row.project), verbose_name=_("Project"))
+    user = LabeledColumn(lambda row: _wrappable(row.user), verbose_name=_("Acts For"))
+    roles = LabeledColumn(lambda row: _wrappable(row.roles), verbose_name=_("Roles"))
+    created = LabeledColumn(lambda row: _time(row.created_at), verbose_name=_("Created"), classes=("grant-time",))
+    expires = LabeledColumn(lambda row: _time(row.expires_at), verbose_name=_("Expires"), classes=("grant-time",))
+    last_used = LabeledColumn(lambda row: _time(row.last_used_at), verbose_name=_("Last Used"), classes=("grant-time",))
+    state = LabeledColumn("status", verbose_name=_("Status"), classes=("grant-status",))
 
     def get_prev_marker(self) -> str:
         return quote_plus(self.previous)
@@ -199,7 +153,7 @@ class GrantsTable(tables.DataTable):
         return quote_plus(self.following)
 
     def get_empty_message(self) -> object:
-        return _("The grants could not be loaded.") if self.failed else super().get_empty_message()
+        return self.empty_message or super().get_empty_message()
 
     class Meta:
         name = "grants"

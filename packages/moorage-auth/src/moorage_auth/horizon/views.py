@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from http import HTTPStatus
 from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
@@ -22,6 +23,8 @@ from .rows import GrantRow
 from .tables import URLS, DomainGrantsTable, GrantsTable
 
 _MAX_PAGE_SIZE = 1000
+_TIMEOUT = 10
+"""Seconds. The table also follows a revocation that has timed out."""
 
 
 class InUserTimeZone(View):
@@ -50,9 +53,10 @@ class GrantsView(InUserTimeZone, tables.DataTableView):
     def get_data(self) -> list[GrantRow]:
         table = self.get_table()
         applied = Filter(table)
+        table.empty_message = applied.hint
         names = api.session_names(self.request)
         try:
-            with api.client(self.request, for_domain=table.for_domain) as delegation:
+            with api.client(self.request, for_domain=table.for_domain, timeout=_TIMEOUT) as delegation:
                 names |= api.service_names(delegation)
                 page = delegation.grant_page(**applied.query(names), **self._paging())
                 table.previous, table.following = (_marker(page["links"][name]) for name in ("previous", "next"))
@@ -61,10 +65,13 @@ class GrantsView(InUserTimeZone, tables.DataTableView):
                     for grant in page["service_grants"]
                 ]
         except api.RequestFailed as error:
+            if applied.hint and error.status == HTTPStatus.BAD_REQUEST:  # the text cannot be a name or an ID
+                return []
+
             # A revocation that failed for the same reason has already reported it.
             if not any(str(error) in str(message) for message in get_messages(self.request)):
                 messages.error(self.request, str(error))
-            table.failed = True
+            table.empty_message = _("The grants could not be loaded.")
             return []
 
         return [row for row in rows if applied.accepts(row)]
