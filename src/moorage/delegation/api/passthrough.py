@@ -14,6 +14,7 @@ from moorage.delegation.errors import ApiError, Unavailable, forbidden, invalid_
 from moorage.delegation.identity.keystone import TOKEN_SYNTAX
 from moorage.delegation.tokens.signing import is_delegated_token
 from moorage.http.tls import system_context
+from moorage.openstack.identity.judging import is_own_error
 
 from .requests import anonymous_limits, bearer_token, read_body, user
 from .self_reads import read_own
@@ -140,9 +141,6 @@ def _is_keystones_verdict(response: aiohttp.ClientResponse, content: bytes) -> b
     except orjson.JSONDecodeError:
         return False
 
-    match body:
-        case {"error": {"code": code, "title": _}}:
-            return bool(code == response.status)
-        case {"receipt": dict()}:
-            return True
-    return isinstance(body, dict) and response.ok
+    if not isinstance(body, dict):
+        return False
+    return response.ok or "receipt" in body or is_own_error(response.status, body)
