@@ -25,7 +25,7 @@ from moorage.keystone.offboarding.service_accounts import has_bootstrap_roles, i
 from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.errors import Forbidden, NotFound
 from moorage.openstack.identity.requests import quoted
-from moorage.openstack.responses import ignoring_gone
+from moorage.openstack.responses import Absent
 from moorage.progress import tracked
 
 from . import delegated
@@ -154,7 +154,7 @@ class Offboarding:
         return read_account(self._api, account.id)
 
     def _delete(self, access: Access) -> None:
-        with suppress(NotFound), ignoring_gone():
+        with suppress(NotFound, Absent):
             if access.kind in (Kind.GRANT, Kind.RECEIVED_GRANT):
                 self._delegation.request("DELETE", "service-grants", access.id)
             else:
