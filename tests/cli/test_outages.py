@@ -55,7 +55,7 @@ def failing(outage):
             server.shutdown()
 
 
-def error_line(tmp_path, command, outage):
+def error_line(tmp_path, command, outage, exit_codes=(1, 3)):
     with failing(outage) as url:
         kubeconfig = {
             "clusters": [{"name": "a", "cluster": {"server": url}}],
@@ -70,7 +70,7 @@ def error_line(tmp_path, command, outage):
     lines = done.stderr.splitlines()
     line = ". ".join(lines)
     assert len(lines) in (1, 2)
-    assert done.returncode in (1, 3)
+    assert done.returncode in exit_codes
     assert not RAW.search(line.replace("OS_AUTH_URL", ""))
     return line.replace(url, "")
 
@@ -104,6 +104,10 @@ def test_an_outage_is_one_plain_line(tmp_path, command, outage, cause):
 )
 def test_another_service_at_the_address_is_an_error(tmp_path, command, cause):
     assert cause in error_line(tmp_path, command, b'{"status": "ok"}')
+
+
+def test_a_proxys_404_does_not_exit_like_a_missing_resource(tmp_path):
+    assert "404" in error_line(tmp_path, "get keystone main", 404, exit_codes=(3,))
 
 
 def test_an_untrusted_certificate_names_the_address_without_its_secrets():

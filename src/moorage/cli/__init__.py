@@ -277,7 +277,7 @@ def _explain(error: Exception) -> int:
     print_error(error.what, error.why, error.fix)
     if isinstance(error, InputError):
         return 2
-    return 1 if isinstance(error, RefusedError) or getattr(error, "status", 0) == 404 else 3
+    return 1 if isinstance(error, RefusedError) or error.is_absence else 3
 
 
 def _misused(error: click.ClickException) -> int:

@@ -20,6 +20,9 @@ class MoorageError(Exception):
         fix: the remedy, without a final period.
     """
 
+    is_absence = False
+    """Whether a server itself has said that the object does not exist, which gives exit code 1."""
+
     def __init__(self, what: str, why: str = "", fix: str = "") -> None:
         self.what = what
         self.why = why

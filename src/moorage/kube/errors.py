@@ -53,6 +53,8 @@ class Forbidden(ApiError):
 class NotFound(ApiError):
     """The object, or its type, does not exist."""
 
+    is_absence = True
+
 
 class NotServed(NotFound):
     """The type does not exist, as discovery has confirmed."""

@@ -5,7 +5,6 @@ import re
 import ssl
 import threading
 from contextlib import contextmanager
-from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qsl, unquote, urlsplit
 
@@ -132,7 +131,7 @@ class FakeKeystone:
 
 
 def error(status):
-    return status, {"error": {"code": status, "message": f"status {status}", "title": HTTPStatus(status).phrase}}
+    return status, {"error": {"code": status, "message": f"status {status}", "title": "Error"}}
 
 
 @contextmanager

@@ -7,6 +7,7 @@ from tests.fakes.keystone.strict import StubKeystone
 
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls
+from moorage.keystone.backend.reconcile.roles.binds import may_be_failed_bind
 from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.openstack.identity.errors import (
     BadRequest,
@@ -63,6 +64,11 @@ def test_status_counts_only_with_the_servers_own_body(status, name, kind):
 )
 def test_gateway_status_is_never_keystones(status, kind):
     assert type(error_of("GET /x", status, keystones(status), ())) is kind
+
+
+@pytest.mark.parametrize("status", [400, 403, 404, 429, 500, 502, 503, 504])
+def test_proxys_error_is_no_failed_bind(status):
+    assert not may_be_failed_bind(error_of("GET /groups", status, None, ()))
 
 
 def test_any_401_stops_further_logins():

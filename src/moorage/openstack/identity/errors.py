@@ -54,6 +54,8 @@ class Forbidden(IdentityError):
 class NotFound(IdentityError):
     """The server's own 404: the object does not exist."""
 
+    is_absence = True
+
 
 class Conflict(IdentityError):
     """The server's own 409: the name or ID is taken."""

@@ -66,6 +66,8 @@ class Forbidden(PocketIDError):
 class NotFound(PocketIDError):
     """The object does not exist (any more)."""
 
+    is_absence = True
+
 
 class AlreadyExists(PocketIDError):
     """An ID or unique value is taken (409). `property` names it, if the server does."""

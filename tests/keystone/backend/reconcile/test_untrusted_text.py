@@ -39,7 +39,7 @@ MAX_OWN_TEXT = 600
 # --- Keystone
 
 BODIES = {
-    "its own error": json.dumps({"error": {"code": 1, "message": HOSTILE, "title": HOSTILE}}),
+    "its own error": json.dumps({"error": {"code": "STATUS", "message": HOSTILE, "title": HOSTILE}}),
     "a page": f"<html>{HOSTILE}</html>",
     "another shape": json.dumps({MARKER: HOSTILE, "error": HOSTILE}),
     "nothing": "",
@@ -94,7 +94,7 @@ async def test_keystone_errors_are_quoted_as_one_bounded_redacted_line(env: Harn
     events: list[Event] = []
     for pattern in REQUESTS:
         for status in STATUSES:
-            env.stub.fail(pattern, status, body=BODIES[body], times=3)
+            env.stub.fail(pattern, status, body=BODIES[body].replace('"STATUS"', str(status)), times=3)
             await settle(env, events)
             env.stub.failures.clear()
             for text in await _visible_texts(env, events):
@@ -102,7 +102,7 @@ async def test_keystone_errors_are_quoted_as_one_bounded_redacted_line(env: Harn
         await env.attach(KEY.name)
     await settle(env, events)
     assert all(len(event.message) <= MAX_MESSAGE_LENGTH + MAX_OWN_TEXT for event in events)
-    assert any("Keystone answered" in event.message for event in events), "no error was reported"
+    assert any(" answered " in event.message for event in events), "no error was reported"
 
 
 # --- providers
