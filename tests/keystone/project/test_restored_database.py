@@ -2,18 +2,24 @@
 
 import json
 from copy import deepcopy
+from datetime import UTC, datetime, timedelta
 
 import pytest
-from tests.crashpoints import Fence, Killed
-from tests.keystone.external.harness import CLOUDS
-from tests.keystone.project.harness import MEMBER, add_services, entry, opened, project
+from tests.crashpoints import Fence, Killed, cached_context
+from tests.keystone.external.harness import CLOUDS, LOOPBACK, NAMESPACE
+from tests.keystone.project.harness import MEMBER, add_services, entry, opened, project, requests_to
 from tests.keystone.state.crashes import fenced
 from tests.keystone.state.harness import back_up, directory, open_site, restore
 
 from moorage.app.state.file import read_state, write_state
 from moorage.core.health import PROBE_AT, health_of
+from moorage.core.meta import Key
 from moorage.keystone.access.api import Api
+from moorage.keystone.backend.controller import CONTROLLER as BACKEND_CONTROLLER
+from moorage.keystone.external.controller import CONTROLLER as EXTERNAL_CONTROLLER
+from moorage.keystone.project.controller import CONTROLLER as PROJECT_CONTROLLER
 from moorage.keystone.types.service import KIND as KEYSTONE
+from moorage.runtime.reconciler import Reconciler
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Support for InfluxDB")]
 
@@ -160,3 +166,22 @@ async def test_operator_reports_a_project_without_a_resource(tmp_path, kind, key
 
         teams.project()["enabled"] = False
         assert (await health("3")).reason != "UndeclaredProject"
+
+
+async def test_operator_lists_projects_once_per_hour_and_not_at_its_start(teams):
+    await teams.apply()
+    backup = deepcopy(teams.project())
+    await teams.delete()
+    teams.project().update(backup | {"enabled": True})
+    teams.env.cloud.requests.clear()
+
+    controllers = (EXTERNAL_CONTROLLER, BACKEND_CONTROLLER, PROJECT_CONTROLLER)
+    async with cached_context(teams.env.client, controllers, allowed=LOOPBACK) as ctx:
+        lists = []
+        for minutes in (0, 3, 6, 70):
+            ctx.clock = lambda minutes=minutes: datetime.now(UTC) + timedelta(minutes=minutes)
+            await Reconciler(EXTERNAL_CONTROLLER, ctx)(Key(NAMESPACE, "cloud"))
+            lists.append(len(requests_to(teams, "/v3/projects")))
+
+    assert lists == [0, 1, 1, 2]
+    assert health_of(await teams.env.get("cloud", CLOUDS)).reason == "UndeclaredProject"

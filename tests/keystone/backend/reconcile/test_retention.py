@@ -335,6 +335,34 @@ async def test_refusal_is_reported(env, request_, reason):
     assert warnings(env, reason)
 
 
+@pytest.mark.parametrize("request_", ["DELETE .*/roles/", "POST /v3/services", "GET /v3/groups/.*/users"])
+async def test_deletion_waits_while_a_proxy_responds(env, request_):
+    await attach(env)
+    give_every_kind_of_role(env, env.cloud.federated.log_in("staff", "ann"))
+    env.cloud.fail(request_, 404, times=1000, body="<html>Not Found</html>")
+
+    await env.delete("staff")
+    await env.settle()
+    assert await env.reason("Ready", "staff") == "FederationTeardownFailed"
+
+    env.cloud.failures.clear()
+    await env.settle()
+    assert (await env.get("staff"), access(env)) == (None, ([], []))
+
+
+async def test_groups_are_read_by_user_if_users_are_fewer(env):
+    await attach(env)
+    found = env.cloud.federated
+    found.groups["b" * 32] = {"id": "b" * 32, "name": "other", "domain_id": "default"}
+    found.grants.add(("domains", "default", "b" * 32, next(iter(found.roles))))
+    give_every_kind_of_role(env, found.log_in("staff", "ann"))
+    env.cloud.fail("GET /v3/groups/.*/users", 500, times=1000)
+
+    await delete(env)
+
+    assert not found.members
+
+
 async def test_records_of_a_former_provider_restore_nothing(env):
     spec = await attach(env)
     found = env.cloud.federated
