@@ -71,6 +71,8 @@ moorage/keystone/backend/reconcile/federation/apply_users.py:
   functions: [_own_users, find_leavers, withdraw, restore]
 moorage/keystone/service/holds/lost_federation.py:
   tests: [tests/keystone/service/test_lost_federation.py]
+moorage/keystone/service/holds/federation_edits.py:
+  tests: [tests/keystone/service/test_lost_federation.py]
 moorage/app/state/project_history.py:
   tests: [tests/keystone/project/test_restored_database.py]
 moorage/keystone/backend/settings/compare/lost_lines.py:

@@ -1,4 +1,4 @@
-"""After its image is removed, the sidecar denies logins until every provider is disabled."""
+"""After the removal of its image is forced, the sidecar denies logins until every provider is disabled."""
 
 from collections.abc import AsyncIterator
 from pathlib import Path
@@ -9,6 +9,7 @@ from tests.keystone.service import federated, given
 from tests.keystone.service.federated_steps import SPEC, backends_ready, deployment, sidecar_files
 from tests.keystone.service.harness import KeystoneHarness, api_server, keystone_harness
 
+from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND
@@ -44,6 +45,9 @@ async def test_sidecar_denies_logins_until_the_provider_is_disabled(env: Keyston
     await env.drive()
     assert "acme.client" in await sidecar_files(env)
     await set_federation(env, None)
+    await env.drive()
+    revision = held_change_of(await env.client.get(KIND.resource, env.key)).revision
+    await env.client.patch(KIND.resource, env.key, {"metadata": {"annotations": {FORCE_ROLLOUT: revision}}})
     await env.drive()
     assert containers(await deployment(env)) == ["keystone", "federation-proxy"]
     left = await sidecar_files(env)
