@@ -57,6 +57,7 @@ class StubKeystone:
     host: str = "127.0.0.1"
     roles: tuple[str, ...] = ("admin",)
     port: int = 0
+    user_id: str = "administrator"
     services: dict[str, dict[str, Any]] = field(default_factory=dict)
     """The records of state files and of withdrawn roles."""
 
@@ -166,7 +167,7 @@ class StubKeystone:
         self.tokens.add(token)
         end = (datetime.now(UTC) + self.lifetime).strftime("%Y-%m-%dT%H:%M:%S.000000Z")
         body = {"token": {"expires_at": end, "methods": ["password"], "project": {"id": ADMIN_PROJECT}}}
-        body["token"]["user"] = {"id": "administrator"}
+        body["token"]["user"] = {"id": self.user_id}
         body["token"]["roles"] = [{"id": name, "name": name} for name in self.roles]
         return web.json_response(body, status=201, headers={"X-Subject-Token": token})
 

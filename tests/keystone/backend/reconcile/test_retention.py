@@ -450,3 +450,16 @@ async def test_requests_grow_only_with_the_changes(env):
 
     await create(env, spec)
     assert len(found.user_assignments) == 450
+
+
+async def test_user_of_moorages_own_credential_keeps_their_access(env):
+    await attach(env)
+    found = env.cloud.federated
+    own = found.log_in("staff", "operator")
+    role = found.give(own, "member")
+    env.cloud.user_id = own["id"]
+
+    await delete(env)
+
+    assert (found.user_assignments, is_usable(own)) == ([role], True)
+    assert found.providers["staff"]["authorization_ttl"] is None
