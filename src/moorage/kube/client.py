@@ -331,7 +331,8 @@ class Client:
         try:
             return await self._send(request, fence)
         except ApiError as error:
-            if error.status != 404 or error.details.get("name"):
+            may_lack_type = error.status == 404 and request.path.startswith("/api") and not error.details.get("name")
+            if not may_lack_type:
                 raise
             if await lacks_type(self._transport, request.path):
                 raise NotServed(404, "NotFound", "the server could not find the requested resource") from None
