@@ -191,8 +191,9 @@ def age(since: str) -> str:
     return format_age((datetime.now(UTC) - datetime.fromisoformat(since)).total_seconds())
 
 
-def check_summary(objects: int, errors: int, warnings: int) -> str:
-    def count(number: int, noun: str) -> str:
-        return f"{number} {noun}{'' if number == 1 else 's'}"
+def counted(number: int, noun: str) -> str:
+    return f"{number} {noun}{'' if number == 1 else 's'}"
 
-    return f"{count(objects, 'object')} checked: {count(errors, 'error')}, {count(warnings, 'warning')}"
+
+def check_summary(objects: int, errors: int, warnings: int) -> str:
+    return f"{counted(objects, 'object')} checked: {counted(errors, 'error')}, {counted(warnings, 'warning')}"

@@ -5,11 +5,12 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.connection.cluster import moorage_kinds, with_client
+from moorage.app.connection.cluster import Located, locate, moorage_kinds, with_client
 from moorage.app.connection.selection import Named, Selection
 from moorage.bulk import bulk
 from moorage.cli.output import print_warning
 from moorage.cli.selection import resource_arguments
+from moorage.core.errors import RefusedError
 from moorage.core.meta import is_terminating
 
 if TYPE_CHECKING:
@@ -26,6 +27,8 @@ def command(selection: Selection, restored: bool) -> None:
 
     This reverts the changes that were made by hand, so put those that should stay in the manifest first.
 
+    With --restored and -f, a resource stays paused until it is as its manifest declares it.
+
     Example:  moorage resume KeystoneIdentityBackend/corp -n openstack
     """
     from moorage.app.resources.triggers import set_paused
@@ -33,7 +36,8 @@ def command(selection: Selection, restored: bool) -> None:
     async def work(client: Client, where: str) -> None:
         resources = await selection.resolve(client, where, kinds=moorage_kinds())
         if restored:
-            await _resume_restored(client, resources)
+            manifests = await locate(client, where, selection.manifests, only_namespace=False)
+            await _resume_restored(client, resources, manifests)
             return
 
         with bulk(_PROBLEM) as batch:
@@ -45,10 +49,10 @@ def command(selection: Selection, restored: bool) -> None:
     with_client(selection.target, work)
 
 
-async def _resume_restored(client: Client, declared: list[Named]) -> None:
+async def _resume_restored(client: Client, declared: list[Named], manifests: list[Located]) -> None:
     """Resume the declared and the deleted resources. Any other may have been removed after the backup."""
+    from moorage.app.backup import resuming
     from moorage.app.backup.restored_copy import restored_resources
-    from moorage.app.resources.triggers import annotate
     from moorage.core.pause import RESTORED, is_paused
     from moorage.kube.errors import NotFound
 
@@ -56,22 +60,26 @@ async def _resume_restored(client: Client, declared: list[Named]) -> None:
     if not resources:
         click.echo("nothing is paused by a restore")
 
-    resumable = []
-    for named, obj in resources.items():
-        if named not in declared and not is_terminating(obj):
-            delete = f"moorage delete {named.label} -n {named.key.namespace} --no-wait"
-            print_warning(
-                f"{named} is not in the manifests, and stays paused. If you removed it after the backup, run `{delete}`"
-                " and then this command again"
-            )
-        else:
-            resumable.append(named)
+    wanted = {*declared, *(named for named, obj in resources.items() if is_terminating(obj))}
+    undeclared = [named for named in resources if named not in wanted]
+    for named in undeclared:
+        delete = f"moorage delete {named.label} -n {named.key.namespace} --no-wait"
+        print_warning(
+            f"{named} is not in the manifests, and stays paused. If you removed it after the backup, run `{delete}`"
+            " and then this command again"
+        )
+
+    workloads = await resuming.stopped_workloads(client, resources)
+    obstacles = await resuming.obstacles(client, resources, undeclared, manifests, workloads)
 
     with bulk(_PROBLEM) as batch:
-        for named in batch.each(resumable):
+        for named in batch.each([named for named in resources if named in wanted]):
             obj = resources[named]
             with batch.attempt(), suppress(NotFound):  # deleted since it was listed
-                await annotate(client, named, obj, {RESTORED: None})
+                if named in obstacles:
+                    raise RefusedError(str(named), f"stays paused, because {obstacles[named]}")
+
+                await resuming.resume(client, named, obj, workloads)
                 del obj["metadata"]["annotations"][RESTORED]
 
                 outcome = "stays paused, as it was before the backup" if is_paused(obj) else "resumed"

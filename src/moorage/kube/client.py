@@ -48,6 +48,7 @@ class PatchType(Enum):
 
 
 _APPLY = "application/apply-patch+yaml"
+_STRICT = {"fieldValidation": "Strict"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -198,15 +199,18 @@ class Client:
         self.calls["WATCH", selection.resource.plural] += 1
         return stream(self._transport, selection, since, self.watch_timing)
 
-    async def create(self, rt: ResourceType, obj: JsonObject, *, dry_run: bool = False) -> JsonObject:
-        """Create an object (`generateName` works).
+    async def create(
+        self, rt: ResourceType, obj: JsonObject, *, dry_run: bool = False, strict: bool = False
+    ) -> JsonObject:
+        """Create an object (`generateName` works). With `strict`, an unknown field is refused and not dropped.
 
         Raises:
             AlreadyExists: an object of that name exists.
             Invalid: a rule or webhook refuses it.
         """
         path = rt.path(obj["metadata"].get("namespace", ""))
-        request = Request("POST", path, rt.plural, self._query(dry_run), _with_type(rt, obj))
+        query = {**self._query(dry_run), **(_STRICT if strict else {})}
+        request = Request("POST", path, rt.plural, query, _with_type(rt, obj))
         return cast(JsonObject, await self._write(request))
 
     async def replace(self, rt: ResourceType, obj: JsonObject, *, dry_run: bool = False) -> JsonObject:
@@ -258,7 +262,7 @@ class Client:
         path = rt.path(key.namespace, key.name, subresource)
         counted = _counted(rt, subresource)
         idempotent = type is not PatchType.JSON
-        query = {**self._managed, "fieldValidation": "Strict"} if strict else self._managed
+        query = {**self._managed, **_STRICT} if strict else self._managed
         request = Request("PATCH", path, counted, query, patch, type.value, idempotent=idempotent)
         return cast(JsonObject, await self._write(request))
 

@@ -9,7 +9,6 @@ import os
 import sqlite3
 import stat
 import tarfile
-import tempfile
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
@@ -22,7 +21,6 @@ from moorage.app.backup.archive import SERVICE_BLOCK, STORE, VOLUME_DEPTH, Write
 from moorage.app.machine.data_lock import DataInUse, data_flag, lock_data
 from moorage.app.machine.remembered_options import RECORD, record_for_backup
 from moorage.core.errors import InputError, RefusedError, StorageError
-from moorage.files import sync_directory
 from moorage.node.pods.orphans import live_runs
 from moorage.node.pods.users import USER_SEED, user_seed
 
@@ -31,7 +29,6 @@ _JOURNALS = ("-journal", "-wal", "-shm")
 _CACHE = ".cache"
 """A service's volume is also its home directory, where Python libraries keep disposable caches."""
 _BUSY_SECONDS = 30.0
-_SCRATCH = ".moorage-backup-"
 
 
 def create_backup(data: Path, target: Path) -> None:
@@ -47,30 +44,15 @@ def create_backup(data: Path, target: Path) -> None:
         else:
             orphans = any(live_runs(pod) for pod in data.glob("node/pods/*"))
             stop = f"Pods outlived `moorage up`. Run {down}, and try again" if orphans else ""
-        scratch = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix=_SCRATCH, dir=target.parent)))
-        draft = scratch / "archive"
-        with open(os.open(draft, os.O_RDWR | os.O_CREAT | os.O_EXCL, 0o600), "w+b") as out:
-            with archive.writing(out) as writer:
-                _Copy(data, writer, scratch, stop).run()
-            out.flush()
-            os.fsync(out.fileno())
-            archive.read(out, str(target))
-        draft.rename(target)
-    sync_directory(target.parent)
 
-
-def unfinished_backups(target: Path) -> list[Path]:
-    """Return the folders beside `target` of backups that were killed, or that another process is still writing."""
-    return sorted(target.parent.glob(f"{_SCRATCH}*"))
+        with archive.creating(target, archive.MACHINE) as (writer, scratch):
+            _Copy(data, writer, scratch, stop).run()
 
 
 def _check(data: Path, target: Path) -> None:
     if not (data / STORE).is_file() or not (data / STORE).stat().st_size:
         raise InputError(str(data), f"has no {STORE}", "Name the data directory of `moorage up` with --data")
-    if os.path.lexists(target):
-        raise InputError(str(target), "already exists", "Choose another name, or move it away first")
-    if not target.parent.is_dir():
-        raise InputError(str(target.parent), "is not a directory", "Create it first")
+    archive.check_target(target)
     if target.parent.resolve().is_relative_to(data):
         raise InputError(str(target), "is inside the data directory", "Write the backup somewhere else")
 

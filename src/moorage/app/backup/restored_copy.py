@@ -5,22 +5,22 @@ The restore leaves a marker. The first start replaces it with an annotation on e
 
 import asyncio
 from collections.abc import Callable, Mapping
-from contextlib import aclosing, suppress
+from contextlib import aclosing
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
+from moorage.app.backup.cluster_backup import read_resources
+from moorage.app.backup.cluster_objects import named_of
 from moorage.app.connection.selection import Named
 from moorage.app.resources.triggers import annotate
 from moorage.app.resources.workload_labels import KINDS_WITH_PODS, labelled_owner
-from moorage.app.systems import KINDS
 from moorage.app.wait.watch import until
 from moorage.core.meta import JsonObject, Key, annotations_of, key_of, value_at
 from moorage.core.pause import RESTORED
 from moorage.files import sync_directory
 from moorage.keystone.backend.settings.reference import keystone_key, keystone_type
 from moorage.kube.client import Client
-from moorage.kube.errors import NotFound
 from moorage.pocketid.types.references import ALLOW_WEAKER
 
 MARKER: Final = "restored"
@@ -66,12 +66,7 @@ async def restored_resources(client: Client) -> dict[Named, JsonObject]:
 
 
 async def _resources(client: Client) -> dict[Named, JsonObject]:
-    found = {}
-    for kind in KINDS:
-        with suppress(NotFound):
-            for obj in (await client.list(kind.resource, "")).items:
-                found[Named(kind.resource, key_of(obj))] = obj
-    return found
+    return {named_of(obj): obj for obj in await read_resources(client)}
 
 
 @dataclass

@@ -41,7 +41,7 @@ class Target:
     everywhere: bool = False
 
 
-def with_client[T](target: Target, work: Callable[[Client, str], Awaitable[T]]) -> T:
+def with_client[T](target: Target, work: Callable[[Client, str], Awaitable[T]], field_manager: str = "moorage") -> T:
     """Run `work(client, namespace)` against the server that kubectl would use, or else the default machine."""
     import asyncio
 
@@ -54,7 +54,7 @@ def with_client[T](target: Target, work: Callable[[Client, str], Awaitable[T]]) 
     namespace = "" if target.everywhere else target.namespace or connection.namespace
 
     async def session() -> T:
-        async with Client(connection) as client:
+        async with Client(connection, field_manager=field_manager) as client:
             return await work(client, namespace)
 
     try:

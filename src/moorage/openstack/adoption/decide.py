@@ -10,12 +10,12 @@ from typing import Final
 
 from moorage.core.conditions import Condition
 from moorage.core.edits import HeldChange
-from moorage.core.meta import JsonObject, ResourceType, annotations_of, controlled_by, is_terminating
+from moorage.core.meta import JsonObject, ResourceType, annotations_of, controlled_by, is_terminating, status_of
 from moorage.core.outcome import Stalled, Waiting
 from moorage.core.secret_data import secret_bytes
 from moorage.openstack import jobs
 from moorage.openstack.database import CONNECTION_SECRET, connection_secret, database_name
-from moorage.openstack.kinds import JOB, SECRET
+from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
 from moorage.openstack.profile import ServiceInstance
 from moorage.runtime.children import ChildAction, Create, Ensure, Remove
 from moorage.runtime.drift import APPLIED
@@ -54,10 +54,15 @@ class DatabaseCheck:
         current = self._owned(SECRET, CONNECTION_SECRET)
         if not self.deployed:
             return True
-        if current is None:
-            return self._owned(SECRET, SUFFIX) is not None
+        if current is None:  # without running pods, this is a restore, whose keys may be older than the database
+            return self._owned(SECRET, SUFFIX) is not None or not self._has_ready_pods
         inherited = APPLIED not in annotations_of(current)
         return not inherited and _location(_url_of(current)) != _location(self.connection)
+
+    @property
+    def _has_ready_pods(self) -> bool:
+        deployment = self.live.get((DEPLOYMENT.kind, self.instance.name))
+        return bool(status_of(deployment or {}).get("readyReplicas"))
 
     def leftovers(self) -> tuple[Remove, ...]:
         """Remove the Job and its copy of the password, once no check is required."""
