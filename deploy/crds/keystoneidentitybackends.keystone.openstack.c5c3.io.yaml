@@ -1779,6 +1779,10 @@ spec:
                   required:
                   - revision
                 description: The roles that KeystoneProjects declare, by resource name. Each project reports its own.
+              recordVersion:
+                type: integer
+                format: int64
+                description: Counts the changes of the records. It shows whether their copy in a Secret is newer.
               ownsRoles:
                 type: boolean
                 description: Whether roleOwnership All is enforced.

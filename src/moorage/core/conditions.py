@@ -81,6 +81,12 @@ def ready_reason(obj: Mapping[str, Any]) -> str:
     return ready.reason if ready else ""
 
 
+def for_new_object(status: Mapping[str, Any]) -> dict[str, Any]:
+    """Prepare a saved status for an object whose generations may have started again. It is not Ready until checked."""
+    kept = [{**item, "observedGeneration": 1} for item in status.get("conditions") or () if item["type"] != "Ready"]
+    return {**status, "conditions": kept, "observedGeneration": NOT_OBSERVED}
+
+
 def merge(
     stored: Sequence[Condition], desired: Sequence[Condition], *, generation: int, now: str
 ) -> tuple[Condition, ...]:

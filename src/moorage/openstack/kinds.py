@@ -16,3 +16,4 @@ PDB: Final = ResourceType("policy", "v1", "PodDisruptionBudget", "poddisruptionb
 NETWORK_POLICY: Final = ResourceType("networking.k8s.io", "v1", "NetworkPolicy", "networkpolicies")
 OWNED: Final = (SECRET, CONFIG_MAP, SERVICE, PVC, DEPLOYMENT, JOB, CRON_JOB, PDB, NETWORK_POLICY)
 """The kinds of children. They are defined here because modules without I/O must not import `moorage.kube`."""
+WITHOUT_DATA: Final = tuple(kind for kind in OWNED if kind != PVC)

@@ -4,6 +4,7 @@ Only those lines are kept, so the rest of the edit is rolled out, including any 
 """
 
 import json
+import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Final
@@ -15,6 +16,7 @@ from moorage.core.meta import JsonObject
 from moorage.core.spelling import did_you_mean
 from moorage.render.ini import read_ini
 from moorage.schema.model import Resource
+from moorage.schema.status import HeldChangeStatus
 
 from . import policy
 from .options import Sections, normalized
@@ -23,6 +25,9 @@ from .restrictions import restriction_of
 from .types import NetworkPolicy, PolicyOverrides
 
 _MAX_LISTED: Final = 10
+_CAUSE: Final = "UnsafeEdit"
+_OPTION_PATH: Final = re.compile(r"spec\.(?:extraOptions|extraConfig\[(?P<section>[^]]*)\])\[(?P<key>.*)\]")
+_RULE_PATH: Final = re.compile(r"spec\.policyOverrides\.rules\[(?P<name>.*)\]")
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,6 +46,22 @@ class Lines:
     def mounted(cls, files: Mapping[str, str], config_file: str) -> Lines:
         rules = policy.rendered_rules({POLICY_FILE: files.get(POLICY_FILE, "").encode()})
         return cls(read_ini(files.get(config_file, "")), rules, frozenset(json.loads(files.get(SHADOWING_FILE, "[]"))))
+
+    @classmethod
+    def recorded(cls, held: HeldChangeStatus | None) -> Lines:
+        """Return the lines that a hold keeps, for use when the files in effect are lost.
+
+        The options of a CinderBackend are in the section "".
+        """
+        options: dict[str, dict[str, str]] = {}
+        rules = {}
+
+        for path, value in ((held.in_effect if held else None) or {}).items():
+            if option := _OPTION_PATH.fullmatch(path):
+                options.setdefault(option["section"] or "", {})[option["key"]] = value
+            elif rule := _RULE_PATH.fullmatch(path):
+                rules[rule["name"]] = value
+        return cls(options, rules, frozenset(rules))
 
     @classmethod
     def declared(
@@ -84,7 +105,11 @@ class Kept:
 
         listed = join_limited(self.edits, _MAX_LISTED, ". ", before_rest=". ")
         message = f"{service} keeps the previous values of these settings. {listed}"
-        return HeldChange("UnsafeEdit", revision_of(self.edits), message, tuple(edit.path for edit in self.edits))
+
+        # The edit of a key shows no value, and so it is not recorded.
+        values = {*self.rules.values(), *(value for options in self.options.values() for value in options.values())}
+        in_effect = {edit.path: edit.before for edit in self.edits if edit.before in values and not edit.after}
+        return HeldChange(_CAUSE, revision_of(self.edits), message, tuple(edit.path for edit in self.edits), in_effect)
 
 
 def lost_lines(kind: str, running: Lines, declared: Lines) -> Kept:
@@ -104,7 +129,7 @@ def lost_network_policy(
         return None
 
     message = "the NetworkPolicy stays as it is, because the edit omits spec.networkPolicy. Restore those lines"
-    return HeldChange("UnsafeEdit", revision, message, ("spec.networkPolicy",))
+    return HeldChange(_CAUSE, revision, message, ("spec.networkPolicy",))
 
 
 def lost_options(

@@ -33,6 +33,7 @@ from .queue import Queue
 from .reconciler import Reconciler, RecordEvent
 from .reflector import Listener
 from .spec import ControllerSpec, Watch, declared_change
+from .status_copy import has_regressed
 
 _log = structlog.get_logger("moorage.controller")
 _MANY_KEYS: Final = 100
@@ -137,7 +138,7 @@ class Controller:
             self.queue.add(key, Priority.CHANGE if is_terminating(obj) else Priority.BACKGROUND)
 
     def _own_changed(self, old: JsonObject | None, new: JsonObject | None) -> None:
-        if declared_change(old, new):
+        if declared_change(old, new) or has_regressed(old, new):
             obj = new or old or {}
             self.queue.add(key_of(obj), Priority.CHANGE if _has_unseen_change(obj) else self._event_priority)
 

@@ -24,6 +24,7 @@ from moorage.core.reconcile_request import acknowledgement
 from moorage.core.timestamps import format_timestamp
 from moorage.kube.errors import ApiError, BadRequest, Conflict, Forbidden, Invalid, NotFound
 
+from .children import REFUSED_WRITES, refusal_for
 from .clusters.deletion import ABANDON_AFTER, gives_up, sweep
 from .clusters.placement import REMOTE_CHILDREN, UNAVAILABLE, Placement, Unavailable
 from .diff import merge_patch, pruned
@@ -45,6 +46,7 @@ OUTDATED: Final = "CRDOutdated"
 """Event reason for a CRD that is older than the operator."""
 UNPARSEABLE: Final = "InvalidStoredObject"
 """Condition and event reason for a stored object that does not fit the schema of its kind."""
+STATUS_RECOVERED: Final = "StatusRecovered"
 _TARGET_POLL: Final = 15.0
 _PAUSE_POLL: Final = 15.0
 """Notices the end of a related resource's pause even if no watch reports it."""
@@ -278,6 +280,7 @@ class Reconciler:
         return Waiting(UNAVAILABLE, message, after=_TARGET_POLL)
 
     async def _reconcile(self, shared: ReconcileContext, key: Key, obj: JsonObject) -> Outcome:
+        obj = await self._with_latest_status(shared, obj)
         if paused := pause_message(obj, self.spec.paused_with(obj, shared.cache), is_command=shared.is_command):
             await self._report_not_ready(obj, PAUSED, paused)
             return Waiting(PAUSED, paused, after=_PAUSE_POLL)
@@ -297,15 +300,43 @@ class Reconciler:
             self._record_events(obj, decision.events, changed=True)
             if may_be_overtaken or self._expects_late_request(key):
                 return await self._await_late_requests(obj)
+            if self.spec.status_copy is not None:
+                await self.spec.status_copy.delete(shared, obj)
             await self._without_finalizer(obj)
             return Done()
 
         report = self._with_outdated_crd(key, self.spec.report(state, decision))
-        patch, stored = await self._write_status(obj, report)
-        self._record_events(
-            obj, (*report.events, *self._outdated(patch, stored)), changed=bool(patch) or writes.count > 0
-        )
+        patch, stored = await self._write_status(obj, report, shared)
+        events = (*report.events, *self._outdated(patch, stored), *await self._copy_status(shared, key))
+        self._record_events(obj, events, changed=bool(patch) or writes.count > 0)
         return decision
+
+    async def _with_latest_status(self, ctx: ReconcileContext, obj: JsonObject) -> JsonObject:
+        """Replace a missing or older status with its copy."""
+        latest = self.spec.status_copy.latest(ctx, obj) if self.spec.status_copy else obj
+        if latest is obj:
+            return obj
+
+        metadata = {"resourceVersion": obj["metadata"]["resourceVersion"]}
+        body = {"metadata": metadata, "status": merge_patch(status_of(obj), status_of(latest))}
+        stored = await self.ctx.patch(self.spec.kind.resource, key_of(obj), body, subresource="status")
+
+        message = "the status was missing or older than its copy, which has replaced it"
+        self.record_event(ref_of(obj), Event("Warning", STATUS_RECOVERED, message))
+        return stored
+
+    async def _copy_status(self, ctx: ReconcileContext, key: Key) -> tuple[Event, ...]:
+        """Update the copy of the status. A refusal is only reported, because the status itself is intact."""
+        obj = self.ctx.cache.get(self.spec.kind.resource, key) if self.spec.status_copy else None
+        if obj is None or self.spec.status_copy is None:
+            return ()
+
+        try:
+            await self.spec.status_copy.save(ctx, obj)
+        except REFUSED_WRITES as error:
+            refusal = refusal_for("StatusCopy", error)
+            return (Event("Warning", "WriteRefused", f"the status has no copy: {refusal.message}"),) if refusal else ()
+        return ()
 
     def _expects_late_request(self, key: Key) -> bool:
         return self.ctx.late_requests.may_arrive(self.spec.kind.resource, key)
@@ -371,11 +402,15 @@ class Reconciler:
 
         raise refused
 
-    async def _write_status(self, obj: JsonObject, report: Report) -> tuple[JsonObject, JsonObject]:
+    async def _write_status(
+        self, obj: JsonObject, report: Report, children: ReconcileContext | None = None
+    ) -> tuple[JsonObject, JsonObject]:
         """Patch the status if it differs. Return the patch and the stored status, both empty if nothing was sent.
 
         resourceVersion is the only precondition that the status subresource accepts, and it keeps the status off an
         object that was recreated under the same name. After a conflict, the patch is computed again.
+
+        `children` is the context that has the copy of the status, if the report may change a record.
         """
         rt = self.spec.kind.resource
         uid = obj["metadata"].get("uid")
@@ -390,6 +425,9 @@ class Reconciler:
 
             refusals = self.ctx.probes.lockouts.to_store((rt, key), live, self.ctx.now())
             desired = desired_status(live, report, generation, now, refusals) | acknowledgement(obj)
+            if self.spec.status_copy is not None and children is not None:
+                desired = self.spec.status_copy.counted(children, live, desired)
+
             patch = merge_patch(live.get("status") or {}, desired)
             if not patch:
                 return {}, {}

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
     from .clusters.placement import Placement
     from .context import ReconcileContext
+    from .status_copy import StatusCopy
 
 
 @dataclass(frozen=True, slots=True)
@@ -183,6 +184,7 @@ class ControllerSpec[State, Plan]:
         reconcile_probes: whether an object's reconcile runs checks itself, and so must repeat at every probe interval.
         forget_reads: drops what the controller remembers of an object's state on a remote server. Set it if the
             controller writes to one, so that it repairs the effect of late requests (see `late_requests`).
+        status_copy: keeps the records of the status through its loss. Secrets must then be among `watches`.
     """
 
     name: str
@@ -204,3 +206,4 @@ class ControllerSpec[State, Plan]:
     reconcile_probes: Callable[[JsonObject], bool] = lambda _obj: False
     forget_reads: Callable[[ReconcileContext, JsonObject], None] | None = None
     optional_types: tuple[ResourceType, ...] = ()
+    status_copy: StatusCopy | None = None

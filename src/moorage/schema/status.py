@@ -58,7 +58,7 @@ class ObjectionStatus(Model):
     revision: str | None = field(
         None, doc="The value of the force-rollout annotation that forces it. Absent if it cannot be forced."
     )
-    in_effect: dict[str, str] | None = field(None, doc="The storage settings or role assignments that stay.")
+    in_effect: dict[str, str] | None = field(None, doc="The settings or role assignments that stay.")
 
     def to_change(self) -> HeldChange:
         return HeldChange(self.cause, self.revision or "", self.message, tuple(self.fields or ()), self.in_effect)

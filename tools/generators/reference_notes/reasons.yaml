@@ -8,6 +8,7 @@ Every kind:
   ChangeHeldBack: A change is [held back](held-changes.md), and the previous settings stay in effect. Correct, revert or force it.
   ForeignObject: An object that Moorage needs to create already exists, and belongs to something else. Deleting it can lose data, so first take the [precaution for its kind](troubleshooting.md#name-conflicts).
   WriteRefused: The API server refused a write, for example because of a quota, a policy or RBAC. Follow its response in the message.
+  StatusRecovered: The status was empty or older than [its copy](kubernetes.md#lost-statuses-and-secrets), which has replaced it. No action is needed.
   CRDOutdated: The installed CRD is older than the operator. Apply this release's `deploy/crds`.
   NotWorking: The resource is configured, but its health is Failing or is still being checked. Read `status.health`.
   DatabaseWritable: The database accepted a write.

@@ -11,7 +11,7 @@ from moorage.cinder.validation import OPTION_NAME
 from moorage.cinder.workload import names
 from moorage.cinder.workload.exports import MOUNT_BASE
 from moorage.core.secret import SecretText
-from moorage.openstack.lost_lines import Kept
+from moorage.openstack.lost_lines import Kept, Lines
 from moorage.openstack.options import allowed, unreadable
 from moorage.render.bundle import Bundle
 from moorage.render.ini import UnsafeValue, encode, read_ini, render_ini
@@ -89,7 +89,8 @@ def option_faults(backend: CinderBackend, mounted: Mapping[str, bytes]) -> dict[
 
 def kept_limits(backend: CinderBackend, mounted: Mapping[str, bytes]) -> Kept:
     """Return the mounted limits that the manifest omits, unless their removal is forced."""
-    lost = lost_limits(options_in_effect(backend.metadata.name, mounted), backend.spec)
+    running = options_in_effect(backend.metadata.name, mounted)
+    lost = lost_limits(running or Lines.recorded(backend.status.held_change).options.get("", {}), backend.spec)
     return lost.unless_forced(backend.metadata.annotations or {})
 
 

@@ -18,10 +18,21 @@ from moorage.cinder.workload.names import MIGRATION, backend_label
 from moorage.core.meta import JsonObject, Key, controller_of, key_of, text_at, value_at
 from moorage.openstack.external.kinds import CREATED
 from moorage.openstack.external.protection import protect_database
-from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, PDB, SECRET, SERVICE
+from moorage.openstack.kinds import (
+    CONFIG_MAP,
+    CRON_JOB,
+    DEPLOYMENT,
+    JOB,
+    NETWORK_POLICY,
+    PDB,
+    SECRET,
+    SERVICE,
+    WITHOUT_DATA,
+)
 from moorage.openstack.migrations import drop_defaulted_tls_mode
 from moorage.runtime.clusters.placement import Placement
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.orphans import Orphans
 from moorage.runtime.pruning_guard import PruningGuard
 from moorage.runtime.spec import Caches, ControllerSpec, Index, Watch, by_index, declared_change, owned
 
@@ -84,8 +95,10 @@ def _backend_delay(key: Key, caches: Caches) -> float:
 
 
 _PRUNING: Final = PruningGuard(PROFILE.common_labels, (SECRET,))
+_ORPHANS: Final = Orphans(PROFILE.common_labels, WITHOUT_DATA)
 _WATCHES: Final = (
     *_PRUNING.watches,
+    *_ORPHANS.watches,
     *(Watch(kind, owned(KIND)) for kind in (CONFIG_MAP, SERVICE, CRON_JOB, PDB, NETWORK_POLICY)),
     *(Watch(kind, owned(KIND), _of_cinder) for kind in indices.BACKEND_CHILD_KINDS),
     Watch(SECRET, by_index(KIND.resource, _WITH_SECRET)),
@@ -99,6 +112,7 @@ _WATCHES: Final = (
 )
 _INDICES: Final = (
     *_PRUNING.indices,
+    *_ORPHANS.indices,
     *indices.INDICES,
     *indices.BACKUP_INDICES,
     Index(KIND.resource, _WITH_SECRET, _secrets_of, declared=True),
@@ -111,6 +125,7 @@ async def _protect(ctx: ReconcileContext, key: Key, obj: JsonObject | None) -> N
     if obj is not None:
         await protect_database(ctx.client, obj)
         await drop_defaulted_tls_mode(ctx, KIND.resource, obj)
+    await _ORPHANS.adopt(ctx, obj)
     await _PRUNING.annotate(ctx, key, obj)
 
 

@@ -8,7 +8,7 @@ from moorage.cinder.service.config import delegation, policy_defaults
 from moorage.cinder.service.config.conf import config_files, policy_rules
 from moorage.cinder.service.connections.credentials import POLL, Credentials, Secrets
 from moorage.cinder.service.connections.trials import BROKER, Trials
-from moorage.cinder.service.holds.edits import kept_lines
+from moorage.cinder.service.holds.edits import kept_lines, recorded_lines
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.scripts import scripts_bundle
@@ -83,7 +83,9 @@ def render_shared(
     lines = Lines.mounted(running, "cinder.conf")
     keeps_old_policy = policy_defaults.keeps_old_policy(spec, release, lines.options)
     try:
-        kept = kept_lines(lines, spec, policy_rules(spec, policy)).unless_forced(cinder.metadata.annotations)
+        rules = policy_rules(spec, policy)
+        kept = kept_lines(lines, spec, rules) if running else recorded_lines(cinder, rules)
+        kept = kept.unless_forced(cinder.metadata.annotations)
         in_effect = spec.model_copy(update=kept.spec_fields(spec.extra_config, spec.policy_overrides))
         files = config_files(
             cinder.model_copy(update={"spec": in_effect}),

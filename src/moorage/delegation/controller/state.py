@@ -8,6 +8,7 @@ from moorage.core.digest import json_digest
 from moorage.core.health import Check
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Failed, Stalled
+from moorage.core.reclaim import names_owner
 from moorage.runtime.spec import Event
 
 from .types import DelegatableService
@@ -70,10 +71,16 @@ class Observed:
     def owned(self) -> bool:
         """Whether this resource owns the client.
 
-        The marker decides. If someone overwrote it, the client ID in the status does.
+        The marker decides. If someone overwrote it, the client ID in the status does. A restored resource has that ID
+        too, and reclaims the marker of the one that it replaces.
         """
         if self.client is None:
             return False
-        if self.client.description.startswith(_MARKER):
-            return self.client.description == marker(self.service.metadata.uid)
-        return self.client.client_id == self.service.status.client_id
+
+        is_recorded = self.client.client_id == self.service.status.client_id
+        if not self.client.description.startswith(_MARKER):
+            return is_recorded
+
+        uid = self.client.description.removeprefix(_MARKER)
+        is_reclaimed = is_recorded and not self.marked_by and names_owner(self.service.metadata.annotations, uid)
+        return uid == self.service.metadata.uid or is_reclaimed

@@ -9,9 +9,9 @@ from typing import Final
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, key_of, text_at
 from moorage.core.outcome import Stalled, Waiting
-from moorage.keystone.backend.settings.project_roles import OTHER_INSTALLATION, UNDECIDED
+from moorage.core.reclaim import RECLAIM
+from moorage.keystone.backend.settings.project_roles import ALREADY_EXISTS, OTHER_INSTALLATION, UNDECIDED
 from moorage.keystone.backend.settings.reference import keystone_id
-from moorage.keystone.types.backend import RECLAIM
 from moorage.keystone.types.project import KIND, PROJECT_READY, KeystoneProject
 from moorage.openstack.identity.access import scope_in
 from moorage.openstack.identity.administrators import RESERVED_PROJECTS
@@ -207,14 +207,14 @@ def _conflict(resource: KeystoneProject, project: Project, claim: Claim, label: 
     marker = marker_of(project)
     if marker is None:
         why = f"{label} already exists. Choose another name, or take it over by setting spec.mode to Adopt"
-        return Waiting("ProjectAlreadyExists", why, after=POLL)
+        return Waiting(ALREADY_EXISTS, why, after=POLL)
 
     if claim is Claim.KEPT:
         why = (
             f"{label} is kept with the data of a removed team, and nothing shows that this file is theirs. To take it"
             " over with its data and its users' direct roles, set spec.mode to Adopt. Otherwise choose another name"
         )
-        return Waiting("ProjectAlreadyExists", why, after=POLL)
+        return Waiting(ALREADY_EXISTS, why, after=POLL)
 
     if claim is Claim.OTHER_INSTALLATION:
         why = (

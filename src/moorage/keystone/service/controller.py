@@ -8,10 +8,11 @@ from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND, PROFILE
 from moorage.openstack.external.kinds import CREATED
 from moorage.openstack.external.protection import protect_database
-from moorage.openstack.kinds import PVC, SECRET
+from moorage.openstack.kinds import PVC, SECRET, WITHOUT_DATA
 from moorage.openstack.migrations import drop_defaulted_tls_mode
 from moorage.runtime.clusters.placement import Placement
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.orphans import Orphans
 from moorage.runtime.pruning_guard import PruningGuard
 from moorage.runtime.spec import ControllerSpec
 
@@ -19,13 +20,14 @@ from .adoption.takeover import FINALIZERS
 from .apply import apply
 from .decide import decide
 from .keys.backup import protect_backups
-from .keys.retention import corrections, retention_of
+from .keys.retention import RETAINED, corrections, retention_of
 from .observe import BACKENDS_OF, INDICES, WATCHES, observe
 from .plan import Plan
 from .report import report
 from .state import KeystoneState
 
 _PRUNING: Final = PruningGuard(PROFILE.common_labels, (PVC, SECRET))
+_ORPHANS: Final = Orphans(PROFILE.common_labels, WITHOUT_DATA, tuple(suffix for _, suffix in RETAINED))
 
 
 async def _protect(ctx: ReconcileContext, key: Key, obj: JsonObject | None) -> None:
@@ -34,6 +36,7 @@ async def _protect(ctx: ReconcileContext, key: Key, obj: JsonObject | None) -> N
         await drop_defaulted_tls_mode(ctx, KIND.resource, obj)
         if set(FINALIZERS) & set(obj["metadata"].get("finalizers") or ()):
             await protect_backups(ctx, obj)
+    await _ORPHANS.adopt(ctx, obj)
     await _PRUNING.annotate(ctx, key, obj)
 
 
@@ -56,8 +59,8 @@ def build_controller() -> ControllerSpec[KeystoneState, Plan]:
         decide=decide,
         apply=apply,
         report=report,
-        watches=(*WATCHES, *_PRUNING.watches),
-        indices=(*INDICES, *_PRUNING.indices),
+        watches=(*WATCHES, *_PRUNING.watches, *_ORPHANS.watches),
+        indices=(*INDICES, *_PRUNING.indices, *_ORPHANS.indices),
         protect=_protect,
         safeguard=_follow_deletion_policy,
         # It writes the files of its backends, and restarts the pods that they share.

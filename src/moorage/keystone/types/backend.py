@@ -34,8 +34,6 @@ ADOPT: Final = "moorage.internal/adopt-federation-objects"
 """Set this annotation to "true" to take over an existing identity provider, mapping or protocol."""
 ADOPT_CONFIG: Final = "moorage.internal/adopt-domain-config"
 """Set this annotation to "true" to take over the LDAP configuration in an ExternalKeystone's database."""
-RECLAIM: Final = "moorage.internal/reclaim-from"
-"""Set this annotation to the UID of a lost backend to take over its objects in Keystone."""
 ROLLOVER: Final = "moorage.internal/saml-sp-rollover"
 """Annotation of a SAML backend. `stage` publishes the next key pair, `switch` activates it, and removal discards it."""
 CHANGE_HELD_BACK: Final = edits.CHANGE_HELD_BACK
@@ -569,6 +567,9 @@ class Status(Model):
     applied: Applied | None = field(None, doc="Names and IDs of this backend's objects in Keystone.")
     projects: dict[str, ProjectRolesStatus] | None = field(
         None, doc="The roles that KeystoneProjects declare, by resource name. Each project reports its own."
+    )
+    record_version: int | None = field(
+        None, doc="Counts the changes of the records. It shows whether their copy in a Secret is newer.", format="int64"
     )
     owns_roles: bool | None = field(None, doc="Whether roleOwnership All is enforced.")
     metadata: MetadataStatus | None = field(None, doc="The identity provider's metadata document.")

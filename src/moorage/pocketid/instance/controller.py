@@ -7,12 +7,14 @@ outlive the instance have no owner.
 from collections.abc import Iterable
 from typing import Final
 
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, Key
 from moorage.core.outcome import Outcome
 from moorage.kube.resources import DEPLOYMENTS, PVCS, SECRETS, SERVICES
 from moorage.pocketid import metrics
 from moorage.pocketid.lifecycle.client_factory import key_source
 from moorage.pocketid.types.instance import FINALIZER, KIND
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.orphans import Orphans
 from moorage.runtime.spec import ControllerSpec, Index, Report, Watch, by_index, owned
 
 from .apply import apply
@@ -29,6 +31,7 @@ from .dependents import (
 from .observe import observe
 from .report import report
 from .state import InstanceState, Plan
+from .workload.children import ENCRYPTION_KEY
 from .workload.claims import PRUNING, retain_all
 from .workload.observe import OPTIONAL_TYPES, claim, generated_secrets, referenced_secrets
 
@@ -62,6 +65,14 @@ def _report_with_metrics(state: InstanceState, outcome: Outcome) -> Report:
     return result
 
 
+_ORPHANS: Final = Orphans(PRUNING.labels, (SECRETS, SERVICES, DEPLOYMENTS), (ENCRYPTION_KEY,))
+
+
+async def _protect(ctx: ReconcileContext, key: Key, obj: JsonObject | None) -> None:
+    await _ORPHANS.adopt(ctx, obj)
+    await PRUNING.annotate(ctx, key, obj)
+
+
 CONTROLLER: Final[ControllerSpec[InstanceState, Plan]] = ControllerSpec(
     name="pocketidinstance",
     kind=KIND,
@@ -71,11 +82,12 @@ CONTROLLER: Final[ControllerSpec[InstanceState, Plan]] = ControllerSpec(
     apply=apply,
     report=_report_with_metrics,
     reconcile_probes=lambda _instance: True,
-    protect=PRUNING.annotate,
+    protect=_protect,
     safeguard=retain_all,
     optional_types=OPTIONAL_TYPES,
     watches=(
         *PRUNING.watches,
+        *_ORPHANS.watches,
         Watch(SECRETS, by_index(KIND.resource, BY_SECRET)),
         Watch(PVCS, by_index(KIND.resource, BY_CLAIM)),
         Watch(SERVICES, owned(KIND)),
@@ -84,6 +96,7 @@ CONTROLLER: Final[ControllerSpec[InstanceState, Plan]] = ControllerSpec(
     ),
     indices=(
         *PRUNING.indices,
+        *_ORPHANS.indices,
         Index(KIND.resource, BY_SECRET, _secrets_of),
         Index(KIND.resource, BY_CLAIM, _claim_of),
         Index(SECRETS, HELD_KEYS, held_in),

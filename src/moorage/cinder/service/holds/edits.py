@@ -43,6 +43,12 @@ def kept_lines(running: Lines, spec: CinderSpec, rules: Mapping[str, str] | None
     return sum(data, lost_lines(KIND.kind, running, declared))
 
 
+def recorded_lines(cinder: Cinder, rules: Mapping[str, str] | None) -> Kept:
+    """Find the lines that stay held although the files in effect are lost."""
+    declared = Lines.declared(cinder.spec.extra_config or {}, cinder.spec.policy_overrides, rules)
+    return lost_lines(KIND.kind, Lines.recorded(cinder.status.held_change), declared)
+
+
 def _names(running: Sections, declared: Sections) -> Iterator[Kept]:
     effect = "Cinder would no longer find the existing volumes or snapshots. Revert the change"
     for (section, key), default in _NAMES.items():

@@ -1,4 +1,7 @@
-"""Read a backend's Secrets and its files in effect from the caches."""
+"""Read a backend's Secrets and its files in effect from the caches.
+
+Files that are missing are rebuilt from `status.accepted`, so that a held edit is not taken for a first installation.
+"""
 
 from collections.abc import Iterable
 from dataclasses import replace
@@ -7,10 +10,14 @@ from typing import Final
 from moorage.core.meta import JsonObject, Key, controller_of
 from moorage.core.secret_data import secret_data
 from moorage.keystone.addresses import SAML_SUFFIX
-from moorage.keystone.backend.render import VARIANTS, Projected, Projection, secret_names
+from moorage.keystone.backend.render import VARIANTS, Projected, Projection, project, secret_names
 from moorage.keystone.backend.settings.federation.sidecar import data_key
 from moorage.keystone.backend.settings.ldap.variant import ca_key, conf_key
-from moorage.keystone.backend.settings.render_inputs import Data, FilesInEffect, RenderInputs
+from moorage.keystone.backend.settings.oidc.variant import client_files
+from moorage.keystone.backend.settings.render_inputs import Data, Document, FilesInEffect, RenderInputs
+from moorage.keystone.backend.settings.saml.variant import pair_secret
+from moorage.keystone.backend.settings.variant import Skip
+from moorage.keystone.key_pair import CERTIFICATE, KEY
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX, ExternalKeystone
 from moorage.keystone.types.external import KIND as EXTERNAL
@@ -19,6 +26,8 @@ from moorage.kube.resources import DEPLOYMENTS, SECRETS
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import replaced, rolled_out
 
+from . import provider_metadata
+from .accepted import accepted_backend, with_fields
 from .mount import Mount
 from .provider_files import is_published, mounted_files, published_files
 
@@ -62,9 +71,41 @@ def domains_secret(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> s
 
 
 def ldap_files(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> Data | None:
-    """Return an LDAP backend's files as they are mounted or published."""
+    """Return an LDAP backend's files as they are mounted or published, or as they last were."""
     domain = backend.spec.domain.name
-    return data_of(ctx, backend.metadata.namespace, domains_secret(ctx, backend), (conf_key(domain), ca_key(domain)))
+    files = data_of(ctx, backend.metadata.namespace, domains_secret(ctx, backend), (conf_key(domain), ca_key(domain)))
+    return files or _rebuilt_ldap_files(ctx, backend) or files
+
+
+def _last_served(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> KeystoneIdentityBackend | None:
+    """Return the backend with the settings of its last files. A command rebuilds those before it reconciles."""
+    if backend.status.accepted is None or backend.metadata.deletion_timestamp or ctx.is_command:
+        return None
+    return accepted_backend(backend)
+
+
+def _rebuilt_ldap_files(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> Data | None:
+    accepted = _last_served(ctx, backend)
+    if accepted is None or accepted.spec.ldap is None or backend.spec.ldap is None:
+        return None
+
+    status = backend.status
+    is_stored_in_keystone = status.domain_config is not None and status.domain_config.revision is not None
+    if is_stored_in_keystone:
+        return None
+
+    # Keystone would lock the account with a password that the directory has refused.
+    bind = backend.spec.ldap.bind_credentials_secret_ref
+    is_refused = status.directory_rejection is not None and bool(status.directory_rejection.failed_binds)
+
+    secrets = {"bind_credentials_secret_ref": bind, "tls": backend.spec.ldap.tls}
+    with_declared_secrets = accepted.spec.ldap.model_copy(update=secrets)
+    for ldap in (accepted.spec.ldap, with_declared_secrets):  # the edit may have replaced a Secret
+        settings = with_fields(accepted, ldap=ldap)
+        found = project(settings, live_inputs(ctx, settings))
+        if isinstance(found, Projected) and not (is_refused and ldap.bind_credentials_secret_ref == bind):
+            return found.files
+    return None
 
 
 def _base(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> str:
@@ -74,9 +115,35 @@ def _base(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> str:
 
 
 def files_in_effect(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> FilesInEffect | None:
-    """Return a federated backend's files as they are mounted or published, if they are."""
+    """Return a federated backend's files as they are mounted or published, or as they last were."""
     if backend.spec.type == "LDAP":
         return None
+    return _served_provider_files(ctx, backend) or _rebuilt_provider_files(ctx, backend)
+
+
+def _rebuilt_provider_files(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> FilesInEffect | None:
+    accepted = _last_served(ctx, backend)
+    if accepted is None:
+        return None
+
+    inputs = live_inputs(ctx, accepted)
+    document = provider_metadata.known(ctx, accepted, inputs.secrets, None)
+    if not isinstance(document, Document):
+        return None
+
+    if accepted.spec.oidc is None:
+        pair = inputs.secrets.get(pair_secret(accepted)) or {}
+        return (
+            FilesInEffect(document.content, pair[KEY], pair[CERTIFICATE]) if {KEY, CERTIFICATE} <= set(pair) else None
+        )
+
+    try:
+        return FilesInEffect(document.content, *client_files(accepted.spec.oidc, inputs))
+    except Skip:
+        return None
+
+
+def _served_provider_files(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> FilesInEffect | None:
     if backend.spec.keystone_ref.is_external:
         return published_files(backend, _federation_secret(ctx, backend))
 

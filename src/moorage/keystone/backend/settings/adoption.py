@@ -1,6 +1,7 @@
 """Read what a backend's manifest and status say about taking objects over and handing them back."""
 
-from moorage.keystone.types.backend import ADOPT, ADOPT_CONFIG, RECLAIM, KeystoneIdentityBackend, OnDelete
+from moorage.core.reclaim import names_owner
+from moorage.keystone.types.backend import ADOPT, ADOPT_CONFIG, KeystoneIdentityBackend, OnDelete
 
 
 def may_adopt(backend: KeystoneIdentityBackend) -> bool:
@@ -11,13 +12,11 @@ def may_adopt(backend: KeystoneIdentityBackend) -> bool:
 def reclaims(backend: KeystoneIdentityBackend, uid: str) -> bool:
     """Whether the backend's reclaim annotation names `uid`.
 
-    The annotation names one previous owner, so a copy of it takes nothing from the next one.
-
-    Dashes are ignored, because a created domain's ID is its backend's UID without them.
+    A backend must not take objects only to delete them. One whose restored status lists them continues its deletion.
     """
-    named = (backend.metadata.annotations or {}).get(RECLAIM, "")
-    active = not backend.metadata.deletion_timestamp
-    return active and uid.replace("-", "") in named.replace("-", "").split(",")
+    has_record = backend.status.applied is not None or backend.status.accepted is not None
+    is_active = has_record or not backend.metadata.deletion_timestamp
+    return is_active and names_owner(backend.metadata.annotations or {}, uid)
 
 
 def on_delete(backend: KeystoneIdentityBackend) -> OnDelete:

@@ -4,9 +4,12 @@ An identity provider's marker ends its description. A domain's is a tag, and als
 """
 
 import re
+from itertools import batched
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from moorage.openstack.identity.federation_models import IdentityProvider
+
+from .adoption import reclaims
 
 if TYPE_CHECKING:
     from moorage.keystone.types.backend import KeystoneIdentityBackend
@@ -17,9 +20,15 @@ ADOPTED: Final = "adopted"
 KEPT: Final = "kept"
 """Does not say who created the object. Used on a deployed Keystone, and everywhere up to release 0.3.0."""
 
+RESTRICTION_DIGEST_LENGTH: Final = 8
+MAX_RESTRICTIONS: Final = 250
+"""These fill ten of the 80 tags that a domain may have."""
+
 _TAG_LIMIT: Final = 255
+_DIGESTS_PER_TAG: Final = 25
 _TAG: Final = re.compile(r"moorage:(?P<origin>created|adopted):(?P<uid>[\w-]+):(?P<namespace>[\w-]*):(?P<name>[\w.-]*)")
 _LINEAGE: Final = re.compile(r"moorage:lineage:(?P<backend>\w+):(?P<sources>[\w.]+)")
+_RESTRICTIONS: Final = "moorage:restrictions:"
 _DESCRIPTION: Final = re.compile(
     r"(?P<separator> \| )?KeystoneIdentityBackend (?P<namespace>[\w-]*)/(?P<name>[\w.-]+)"
     r" \(uid (?P<uid>[\w-]+)\), (?P<origin>created|adopted|kept) by Moorage"
@@ -39,19 +48,32 @@ class Owner(NamedTuple):
 
 
 class Lineage(NamedTuple):
-    """Digests of a backend's name and of each setting that decides its users' IDs. This tag outlives the backend."""
+    """Digests of a backend's name and of its settings. These tags outlive the backend.
+
+    Args:
+        sources: one for each setting that decides its users' IDs.
+        restrictions: one for each line that keeps users out.
+    """
 
     backend: str
     sources: tuple[str, ...]
+    restrictions: tuple[str, ...] = ()
 
     @property
-    def tag(self) -> str:
-        return f"moorage:lineage:{self.backend}:{'.'.join(self.sources)}"
+    def tags(self) -> tuple[str, ...]:
+        batches = batched(self.restrictions, _DIGESTS_PER_TAG, strict=False)
+        restrictions = (_RESTRICTIONS + ".".join(batch) for batch in batches)
+        return f"moorage:lineage:{self.backend}:{'.'.join(self.sources)}", *restrictions
 
 
 def lineage_of(domain: Domain) -> Lineage | None:
     found = next(filter(None, map(_LINEAGE.fullmatch, domain.tags)), None)
-    return Lineage(found["backend"], tuple(found["sources"].split("."))) if found else None
+    if found is None:
+        return None
+
+    lists = (tag.removeprefix(_RESTRICTIONS) for tag in domain.tags if tag.startswith(_RESTRICTIONS))
+    restrictions = sorted(digest for text in lists for digest in text.split("."))
+    return Lineage(found["backend"], tuple(found["sources"].split(".")), tuple(restrictions))
 
 
 def owner_of(obj: Domain | IdentityProvider | None) -> Owner | None:
@@ -101,8 +123,13 @@ def describes_kept(description: str) -> bool:
 
 
 def is_marked_by(obj: Domain | IdentityProvider | None, backend: KeystoneIdentityBackend) -> bool:
+    """A backend that was restored during its deletion writes no marker of its own, and goes by the one it reclaims."""
     owner = owner_of(obj)
-    return owner is not None and owner.uid == backend.metadata.uid
+    if owner is None:
+        return False
+    return owner.uid == backend.metadata.uid or (
+        bool(backend.metadata.deletion_timestamp) and reclaims(backend, owner.uid)
+    )
 
 
 def _marker(obj: Domain | IdentityProvider | None) -> re.Match[str] | None:
@@ -117,7 +144,11 @@ def marked_tags(domain: Domain, backend: KeystoneIdentityBackend, origin: str) -
 
 
 def unmarked_tags(domain: Domain) -> tuple[str, ...]:
-    return tuple(tag for tag in domain.tags if not (_TAG.fullmatch(tag) or _LINEAGE.fullmatch(tag)))
+    return tuple(tag for tag in domain.tags if not _is_marker(tag))
+
+
+def _is_marker(tag: str) -> bool:
+    return bool(_TAG.fullmatch(tag) or _LINEAGE.fullmatch(tag)) or tag.startswith(_RESTRICTIONS)
 
 
 def marked_description(text: str | None, backend: KeystoneIdentityBackend, origin: str) -> str:

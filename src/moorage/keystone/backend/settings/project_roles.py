@@ -13,7 +13,7 @@ from pydantic import TypeAdapter, ValidationError
 from moorage.core import conditions
 from moorage.core.digest import json_digest
 from moorage.core.meta import JsonObject, annotations_of, is_terminating, key_of, status_of, text_at, value_at
-from moorage.core.pause import is_paused
+from moorage.core.pause import PAUSED, is_paused
 from moorage.core.reconcile_request import RECONCILE_AT
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.project import PROJECT_READY, ProjectGroup
@@ -28,6 +28,7 @@ WAITING_FOR_BACKEND: Final = "WaitingForBackend"
 REQUEST_FAILED: Final = "RequestFailed"
 UNDECIDED: Final = (NO_KEYSTONE, API_NOT_READY, NO_CREDENTIAL, "IdentityAPIError")
 """The reasons of ProjectReady that say nothing about the project."""
+ALREADY_EXISTS: Final = "ProjectAlreadyExists"
 OTHER_INSTALLATION: Final = "OwnedByAnotherInstallation"
 
 _GROUPS: Final = TypeAdapter(tuple[ProjectGroup, ...])
@@ -35,12 +36,16 @@ _GROUPS: Final = TypeAdapter(tuple[ProjectGroup, ...])
 
 @dataclass(frozen=True, slots=True)
 class ProjectRoles:
-    """The entries of one KeystoneProject for one backend. `project_id` is empty until the project exists."""
+    """The entries of one KeystoneProject for one backend. `project_id` is empty until the project exists.
+
+    The roles of a paused project stay, but none is granted, because its record may be older than a removal.
+    """
 
     name: str
     project_id: str
     revision: str
     assignments: tuple[Assignment, ...]
+    is_paused: bool = False
 
 
 def backend_id(owner: JsonObject, backend: str) -> str:
@@ -60,7 +65,7 @@ def _applied(project: JsonObject) -> JsonObject:
 def groups_of(project: JsonObject) -> tuple[ProjectGroup, ...]:
     """Return the groups that are to have roles. A paused or unreadable project keeps those that it had."""
     if is_paused(project):
-        return _applied_groups(project)
+        return _applied_groups(project) if text_at(project, "status", "projectID") else declared_groups(project)
     if is_terminating(project):
         return ()
 
@@ -108,14 +113,15 @@ def roles_for(project: JsonObject, backend: str) -> ProjectRoles:
     )
     assignments = tuple(Assignment(group, role, target, source=name, project_id=id) for group, role in pairs)
 
-    revision = json_digest([id, target.name, pairs, annotations_of(project).get(RECONCILE_AT)])[:12]
-    return ProjectRoles(name, id, revision, assignments)
+    inputs = [id, target.name, pairs, annotations_of(project).get(RECONCILE_AT)]
+    revision = json_digest([*inputs, PAUSED] if is_paused(project) else inputs)[:12]
+    return ProjectRoles(name, id, revision, assignments, is_paused(project))
 
 
 def _is_undecided(project: JsonObject) -> bool:
-    """Whether the project may yet be adopted or reclaimed. The declared roles that exist stay meanwhile."""
+    """Whether the project may yet be adopted or reclaimed, as after a lost status. Its roles stay meanwhile."""
     ready = conditions.find(conditions.from_wire(status_of(project).get("conditions")), PROJECT_READY)
-    return ready is None or ready.reason in (*UNDECIDED, OTHER_INSTALLATION)
+    return ready is None or ready.reason in (*UNDECIDED, OTHER_INSTALLATION, ALREADY_EXISTS)
 
 
 def groups_in_use(backend: KeystoneIdentityBackend) -> list[str]:

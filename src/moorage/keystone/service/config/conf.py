@@ -92,7 +92,11 @@ def kept_lines(keystone: Keystone, facts: ConfigInputs, files_in_effect: Mapping
     declared = Lines.declared(
         declared_options(keystone), keystone.spec.policy_overrides, _policy_rules(keystone, facts)
     )
-    lost = lost_lines(KIND.kind, Lines.mounted(files_in_effect, "keystone.conf"), declared)
+    running = Lines.recorded(keystone.status.held_change)
+    if files_in_effect:
+        running = Lines.mounted(files_in_effect, "keystone.conf")
+
+    lost = lost_lines(KIND.kind, running, declared)
     return lost.unless_forced(keystone.metadata.annotations)
 
 

@@ -33,6 +33,12 @@ def held_change_of(state: InstanceState, deployed: WorkloadState) -> HeldChange 
     return held_edits("Pocket-ID", edits)._replace(revision=joined_revision(*revisions))
 
 
+def _has_never_responded(state: InstanceState) -> bool:
+    """A status that is empty, or that already holds an edit, has lost what it knew about the server."""
+    status = state.instance.status
+    return bool(status.conditions) and not status.version and status.held_change is None
+
+
 def _unsafe_edits(state: InstanceState, deployed: WorkloadState) -> Iterator[Edit]:
     instance = state.instance
     live = own_workload(state, deployed)
@@ -41,7 +47,7 @@ def _unsafe_edits(state: InstanceState, deployed: WorkloadState) -> Iterator[Edi
 
     template = live["spec"]["template"]
     yield from identity_edits(pods.server_env(template), instance)
-    if not instance.status.version or is_takeover(state, deployed):
+    if _has_never_responded(state) or is_takeover(state, deployed):
         return  # a server that never responded has nothing to lose, and a takeover has its own rules
 
     def read_secret(name: str, key: str) -> str:

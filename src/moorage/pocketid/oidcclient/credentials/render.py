@@ -106,9 +106,11 @@ def _has_lost_owner(secret: JsonObject, client: PocketIDOIDCClient) -> bool:
     """Recognize the last written Secret after a restore or edit removed its owner reference."""
     recorded = client.status.credentials
     id = client.status.client_id
-    if owners_of(secret) or not _is_labelled(secret) or recorded is None or id is None:
+    if owners_of(secret) or not _is_labelled(secret) or id is None:
         return False
-    return recorded.secret_name == secret["metadata"]["name"] and stored_client_id(client, secret) == id
+
+    name = recorded.secret_name if recorded else client.secret_name  # a restore may have lost the status too
+    return name == secret["metadata"]["name"] and stored_client_id(client, secret) == id
 
 
 def stored_client_id(client: PocketIDOIDCClient, secret: JsonObject | None) -> str:

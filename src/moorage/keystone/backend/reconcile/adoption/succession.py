@@ -18,6 +18,7 @@ from moorage.keystone.backend.reconcile.state import DEFAULT_DOMAIN_ID, BackendS
 from moorage.keystone.backend.settings import causes, markers
 from moorage.keystone.backend.settings.compare.edits import id_attribute, id_sources
 from moorage.keystone.backend.settings.federation.sidecar import federated, provider_name
+from moorage.keystone.backend.settings.ldap.disabled_accounts import enabled_options
 
 from .owners import is_reclaimed
 
@@ -48,7 +49,33 @@ def with_lineage[State: BackendState](state: State, cloud: ExternalKeystone | No
     backend = json_digest([keystone, meta.namespace, meta.name])
 
     in_effect = state.in_effect if state.mount.current else accepted_backend(state.in_effect) or state.in_effect
-    return replace(state, lineage=markers.Lineage(backend, tuple(_digests(in_effect).values())))
+    restrictions = tuple(sorted(_restrictions(in_effect))[: markers.MAX_RESTRICTIONS])
+    return replace(state, lineage=markers.Lineage(backend, tuple(_digests(in_effect).values()), restrictions))
+
+
+def _restrictions(backend: KeystoneIdentityBackend) -> set[str]:
+    """Identify the lines that keep users out. Another value is a stated choice, unless it drops an excluded one."""
+    spec = backend.spec
+    lines: list[object] = []
+
+    if spec.ldap is not None:
+        stated = {"users": spec.ldap.users.filter, "groups": spec.ldap.groups and spec.ldap.groups.filter}
+        lines += [name for name, query in stated.items() if query]
+        lines += ["enabled"] if enabled_options(spec.extra_options or {}) else []
+
+    for remote in (remote for rule in spec.mappings or () for remote in rule.remote):
+        lines += [remote.type] if remote.any_one_of or remote.whitelist else []
+        lines += [[remote.type, value] for value in (*(remote.not_any_of or ()), *(remote.blacklist or ()))]
+
+    return {json_digest(line)[: markers.RESTRICTION_DIGEST_LENGTH] for line in lines}
+
+
+def _has_same_users(state: BackendState, left: markers.Lineage) -> bool:
+    return state.lineage is not None and left.sources == state.lineage.sources
+
+
+def _has_lost_restriction(state: BackendState, left: markers.Lineage) -> bool:
+    return not _restrictions(state.in_effect).issuperset(left.restrictions)
 
 
 def source_digest(backend: KeystoneIdentityBackend) -> str:
@@ -98,11 +125,12 @@ def claim_to(state: BackendState, domain: Domain) -> Claim:
     if not _was_left_by_predecessor(state, domain):
         return Claim.OWNED if is_reclaimed(state, domain) else Claim.FOREIGN
 
-    if markers.lineage_of(domain) == state.lineage:
+    left = markers.lineage_of(domain)
+    if left is not None and _has_same_users(state, left) and not _has_lost_restriction(state, left):
         return Claim.OWNED
     if is_forced(state.in_effect.metadata.annotations, _revision(state, domain)):
         return Claim.OWNED
-    return Claim.HELD  # another directory's users would get the accounts of their namesakes
+    return Claim.HELD  # another directory's users would get the accounts of their namesakes, or a leaver theirs
 
 
 def _was_left_by_predecessor(state: BackendState, domain: Domain) -> bool:
@@ -123,6 +151,9 @@ def with_claimed_domain(state: BackendState, lookup: Lookup) -> Lookup:
 
 def held_succession(state: BackendState, domain: Domain) -> HeldChange:
     left = markers.lineage_of(domain)
+    if left is not None and _has_same_users(state, left):
+        return _held_restriction(state, domain)
+
     earlier = left.sources if left else ()
     fields = tuple(path for path, digest in _digests(state.in_effect).items() if digest not in earlier)
 
@@ -136,12 +167,30 @@ def held_succession(state: BackendState, domain: Domain) -> HeldChange:
     return HeldChange(causes.ADOPTION_DIFFERS, revision, message, fields)
 
 
+def _held_restriction(state: BackendState, domain: Domain) -> HeldChange:
+    if state.in_effect.spec.ldap:
+        lines = "a filter or an option for disabled accounts"
+        fields: tuple[str, ...] = ("spec.ldap.users.filter", "spec.ldap.groups.filter", "spec.extraOptions")
+    else:
+        lines = "a condition of a mapping rule, or an excluded value"
+        fields = ("spec.mappings",)
+
+    message = (
+        f"domain {state.domain_name!r} belonged to an earlier backend of this name, which had {lines} that this one"
+        " omits. Users whom it kept out would get their accounts back. Restore that line"
+    )
+    return HeldChange(causes.ADOPTION_DIFFERS, _revision(state, domain), message, fields)
+
+
 def _revision(state: BackendState, domain: Domain) -> str:
-    return f"{ID_REVISION_PREFIX}{json_digest([domain.id, markers.lineage_of(domain), state.lineage])[:8]}"
+    left = markers.lineage_of(domain)
+    identities = [(item.backend, item.sources) if item else None for item in (left, state.lineage)]
+    lost = sorted(set(left.restrictions if left else ()) - _restrictions(state.in_effect))
+    return f"{ID_REVISION_PREFIX}{json_digest([domain.id, *identities, *lost])[:8]}"
 
 
 def initial_tags(state: BackendState) -> tuple[str, ...]:
-    return (state.lineage.tag,) if state.lineage and not state.is_external else ()
+    return state.lineage.tags if state.lineage and not state.is_external else ()
 
 
 def lineage_is_current(state: BackendState) -> TagDomain | None:
@@ -157,4 +206,4 @@ def lineage_is_current(state: BackendState) -> TagDomain | None:
         return None  # another installation manages it through an ExternalKeystone
     if markers.lineage_of(domain) == state.lineage:
         return None
-    return TagDomain(domain.id, (*markers.unmarked_tags(domain), state.lineage.tag))
+    return TagDomain(domain.id, (*markers.unmarked_tags(domain), *state.lineage.tags))

@@ -3,13 +3,13 @@
 from typing import Final
 
 from moorage.core.outcome import Failed, Outcome, Stalled, Waiting
+from moorage.core.reclaim import RECLAIM
 from moorage.keystone.backend.reconcile.adoption.succession import Claim, claim_to, held_succession, lineage_is_current
 from moorage.keystone.backend.reconcile.plan import CreateDomain, DomainPlan, UpdateDomain
 from moorage.keystone.backend.reconcile.rule import OBJECT_POLL, POLL, RuleResult, Rules, evaluate
 from moorage.keystone.backend.reconcile.state import DEFAULT_DOMAIN_ID, BackendState, Lookup, domain_id_of
 from moorage.keystone.backend.settings.causes import outcome_of
 from moorage.keystone.backend.settings.reference import MISSING_KIND
-from moorage.keystone.types.backend import RECLAIM
 
 
 def domain_step[State: BackendState](

@@ -40,6 +40,9 @@ def projects_of(cache: Caches, obj: JsonObject, backend: KeystoneIdentityBackend
     why_unusable = group_check(backend)
     refused = {item: obstacle for item in bound if (obstacle := why_unusable(item.group))}
 
+    paused = Obstacle(WAITING_FOR_BACKEND, "no role is granted while the project is paused")
+    refused |= {item: paused for project in entries if project.is_paused for item in project.assignments}
+
     allowed = AllowedRoles.of(cache.get(keystone_type(obj), keystone_key(obj)))
     withdrawn = _withdrawn(backend, bound, allowed)
     label = backend.spec.keystone_ref.label
