@@ -3,6 +3,7 @@
 import re
 
 import pytest
+import yaml
 from tests.cluster.clients import ADMIN_PROJECT, Keystone, call
 from tests.cluster.cluster import SYSTEM, eventually
 from tests.cluster.mariadb_keystone import documents
@@ -23,13 +24,14 @@ def database(cluster, tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def deployed(cluster, database, directory):
-    """The LDAP example on MariaDB. With `deletionPolicy: Delete`, its keys have an owner, which a restore must drop."""
+    """The LDAP example on MariaDB. With `deletionPolicy: Delete`, its keys have an owner, whose UID a restore changes."""
     cluster.install()
     cluster.create_namespace("openstack")
-    cluster.apply("openstack", *documents(cluster, database, directory, deletionPolicy="Delete"))
+    found = documents(cluster, database, directory, deletionPolicy="Delete")
+    cluster.apply("openstack", *found)
     cluster.wait("openstack", BACKEND)
 
-    yield
+    yield [item | {"metadata": item["metadata"] | {"namespace": "openstack"}} for item in found]
     lose_everything(cluster)
 
 
@@ -103,17 +105,19 @@ def test_an_old_token_validates_after_a_restore_into_an_empty_cluster(cluster, d
     admin_token, admin = old.login(scope=ADMIN_PROJECT)
     credential = {"type": "cert", "blob": "stored before the loss", "user_id": admin["user"]["id"]}
     call("POST", f"{old.url}/v3/credentials", admin_token, json={"credential": credential})
-    follow(cluster, "Save the resources and keys")
+    follow(cluster, "1. Back up")
 
     lose_everything(cluster)
     remaining = cluster.kubectl("get", "namespaces,crds,clusterroles", "--output", "name").split()
     assert [name for name in remaining if re.search("openstack|pocketid|moorage", name) and "-test-" not in name] == []
 
-    follow(cluster, "Restore them before the operator")
+    follow(cluster, "2. Restore")
     cluster.install()
     cluster.kubectl("-n", "openstack", "wait", KEYSTONE, "--for=jsonpath={.status.conditions[0].reason}=Paused")
     assert cluster.get("openstack", "pods")["items"] == []
-    follow(cluster, "Start the operator")
+    (cluster.folder / "cloud").mkdir()
+    (cluster.folder / "cloud/all.yaml").write_text(yaml.safe_dump_all(deployed))
+    follow(cluster, "3. Resume")
 
     new = connect(cluster)
     assert new.validate(token)["user"] == issued["user"]

@@ -6,13 +6,12 @@ import subprocess
 import pytest
 from tests.docs.commands import blocks
 
-PROGRAMS = ("moorage", "kubectl", "jq", "mariadb", "mariadb-dump")
+PROGRAMS = ("moorage", "kubectl", "mariadb", "mariadb-dump")
 MASTER_KEY = "delegation-files/master.key"
 WRITERS = [
     ("delegation/helm.md", MASTER_KEY),
     ("guides/existing-cloud-automation.md", "keystone.corp.conf"),
     ("guides/keystone-existing-database.md", "keystone.sql"),
-    ("guides/backup-kubernetes.md", "openstack.json"),
 ]
 
 
@@ -43,7 +42,7 @@ def test_a_new_file_is_private(paste, tmp_path, page, file):
 def test_an_earlier_file_survives(paste, tmp_path, page, file):
     (tmp_path / file).write_text("earlier")
 
-    paste(page, file, failing=("moorage", "jq", "mariadb-dump"))
+    paste(page, file, failing=("moorage", "mariadb-dump"))
 
     assert (tmp_path / file).read_text() == "earlier"
 

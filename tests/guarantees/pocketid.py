@@ -13,7 +13,7 @@ from tests.pocketid.lifecycle.harness import NAMESPACE, Harness, prepare
 from tests.pocketid.oidcclient.features import JWK
 from tests.pocketid.oidcclient.harness import CALLBACK, DECLARED
 
-from moorage.core.meta import Key, key_of
+from moorage.core.meta import Key, is_terminating, key_of
 from moorage.kube.resources import CONFIG_MAPS, PVCS, SECRETS
 from moorage.pocketid import SYSTEM
 from moorage.pocketid.types import api, instance, oidcclient, user, usergroup
@@ -321,6 +321,10 @@ class DeployedInstance(Subject):
             yield cls(env, env.key)
 
     async def settle(self):
+        stored = await self.stored()
+        if stored and is_terminating(stored):
+            self.harness.pods_run = False  # its Secrets may be collected before a pod has started
+
         await self.harness.drive()
 
     @asynccontextmanager

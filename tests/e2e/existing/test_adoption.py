@@ -7,7 +7,8 @@ from tests.keystone.external.harness import harness
 from tests.real.cloud_in_use import ENDPOINTS, ISSUER, USER_FILTER, cloud_in_use, cloud_objects
 from tests.real.directory import CORP, CORP_DOMAIN_CONF, CORP_PASSWORD, CORP_READER
 
-from moorage.keystone.types.backend import ADOPT, ADOPT_CONFIG, RECLAIM
+from moorage.core.reclaim import RECLAIM
+from moorage.keystone.types.backend import ADOPT, ADOPT_CONFIG
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
 

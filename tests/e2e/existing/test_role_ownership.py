@@ -12,7 +12,8 @@ from tests.real.cloud_in_use import GROUP, SCOPE, CloudInUse, cloud_in_use
 from tests.real.directory import CORP
 from tests.real.existing_cloud import ADMIN_PROJECT, CLOUD
 
-from moorage.keystone.types.backend import ADOPT, RECLAIM
+from moorage.core.reclaim import RECLAIM
+from moorage.keystone.types.backend import ADOPT
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 

@@ -9,7 +9,8 @@ from tests.real.directory import CORP, CORP_PASSWORD, corp
 from tests.real.existing_cloud import CLOUD
 
 from moorage.app.state.file import read_state
-from moorage.keystone.types.backend import ADOPT_CONFIG, RECLAIM
+from moorage.core.reclaim import RECLAIM
+from moorage.keystone.types.backend import ADOPT_CONFIG
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
 OPTIONS = f"-f manifests --os-cloud {CLOUD} --state state.json --yes"

@@ -149,6 +149,9 @@ class Cluster:
     def hosts(self) -> Path:
         return self.folder / "hosts"
 
+    def forget_names(self) -> None:
+        self.hosts.write_text(Path("/etc/hosts").read_text())
+
     def name(self, service: str, address: str) -> None:
         """Add a hosts entry, in place of cluster DNS."""
         with self.hosts.open("a") as file:
@@ -263,7 +266,7 @@ def cluster(folder: Path, *arguments: str, images: Sequence[str] = ()) -> Iterat
         api = stack.enter_context(kubernetes(folder, extra=extra))
         directory = stack.enter_context(slapd(folder / "slapd"))
         found = Cluster(api, folder, directory, Kubectl(api.kubeconfig, folder, "openstack", MATCHING))
-        found.hosts.write_text(Path("/etc/hosts").read_text())
+        found.forget_names()
         _install(replace(found.kubectl, namespace="moorage-system"))
         stack.enter_context(running_node(api, folder, images))
         ports = [free_port(), free_port()]

@@ -7,7 +7,7 @@ from tests.keystone.external.scenarios import DELETE
 from tests.keystone.external.stub_cloud import BIND_PASSWORD
 
 from moorage.app.resources.deletion_effects import effects
-from moorage.keystone.types.backend import RECLAIM
+from moorage.core.reclaim import RECLAIM
 
 both_kinds = pytest.mark.parametrize("kind", ["LDAP", "OIDC"])
 

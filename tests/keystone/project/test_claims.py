@@ -4,6 +4,7 @@ import pytest
 from tests.keystone.external.harness import REFERENCE
 from tests.keystone.project.harness import entry, manifest
 
+from moorage.core.reclaim import RECLAIM
 from moorage.keystone.project.markers import Marker, Retention, marked_tags, marker_of
 from moorage.keystone.project.ownership import (
     DEPLOYED,
@@ -15,7 +16,6 @@ from moorage.keystone.project.ownership import (
     is_adopted,
     own_marker,
 )
-from moorage.keystone.types.backend import RECLAIM
 from moorage.keystone.types.project import KIND
 from moorage.openstack.identity.projects import Project
 

@@ -10,7 +10,7 @@ from tests.keystone.state.harness import directory, open_site
 from moorage.apiserver.patch import merge_patch
 from moorage.app.plan import runner
 from moorage.core.errors import RefusedError
-from moorage.keystone.types.backend import RECLAIM
+from moorage.core.reclaim import RECLAIM
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Support for InfluxDB")]
 

@@ -15,9 +15,10 @@ from moorage.apiserver.patch import merge_patch
 from moorage.app.state import file
 from moorage.core.errors import ExternalError, InputError, RefusedError
 from moorage.core.pause import PAUSE
+from moorage.core.reclaim import RECLAIM
 from moorage.keystone.access.api import Api
-from moorage.keystone.types.backend import RECLAIM
 from moorage.openstack.identity.errors import Forbidden
+from moorage.openstack.identity.errors import error_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Support for InfluxDB")]
 

@@ -18,8 +18,8 @@ from moorage.apiserver.patch import merge_patch
 from moorage.app.state import file, published
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.errors import ExternalError, InputError, RefusedError
+from moorage.core.reclaim import RECLAIM
 from moorage.keystone.access.api import Api
-from moorage.keystone.types.backend import RECLAIM
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Support for InfluxDB")]
 

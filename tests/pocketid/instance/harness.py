@@ -115,7 +115,7 @@ class Harness(BaseHarness):
         moved = await self._bind(ctx)
         for rt in (DEPLOYMENTS, STATEFUL_SETS):
             for item in await self._all(rt):
-                if self.pods_run and not rolled_out(item):
+                if self.pods_run and item["spec"].get("replicas") != 0 and not rolled_out(item):
                     await self._start(item)
                     await self._mark_rolled_out(ctx, rt, item)
                     moved = True

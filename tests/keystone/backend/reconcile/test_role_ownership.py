@@ -9,7 +9,7 @@ from tests.keystone.roles import STAFF, declare, forget_adoption, granted, group
 
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.meta import key_of
-from moorage.keystone.types.backend import RECLAIM
+from moorage.core.reclaim import RECLAIM
 from moorage.openstack.identity.access import Access
 from moorage.openstack.identity.client import Identity, IdentityError
 

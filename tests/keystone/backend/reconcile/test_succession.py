@@ -6,7 +6,7 @@ from tests.keystone.backend.waiting import settle
 
 from moorage.apiserver.patch import merge_patch
 from moorage.core.edits import FORCE_ROLLOUT
-from moorage.keystone.types.backend import RECLAIM
+from moorage.core.reclaim import RECLAIM
 
 pytestmark = pytest.mark.slow
 LDAP = backend(KEY.name, "corp")
@@ -203,3 +203,36 @@ async def test_stored_tag_never_changes(env, manifest, source):
     domain = await attach(env, manifest)
 
     assert env.stub.domains[domain]["tags"] == [f"moorage:lineage:9bcc10e6c6e40c23:{source}"]
+
+
+def with_condition(**condition):
+    [rule] = OIDC["spec"]["mappings"]
+    return {"mappings": [rule | {"remote": [*rule["remote"], {"type": "HTTP_OIDC_GROUPS", **condition}]}]}
+
+
+def with_filter(query):
+    return {"ldap": {"users": {"filter": query}}}
+
+
+@pytest.mark.parametrize(
+    ("manifest", "before", "after", "is_held"),
+    [
+        (LDAP, with_filter("(!(uid=leaver))"), {}, True),
+        (LDAP, with_filter("(!(uid=leaver))"), with_filter("(uid=*)"), False),
+        (LDAP, {"extraOptions": {"user_enabled_attribute": "active"}}, {}, True),
+        (LDAP, {}, with_filter("(uid=*)"), False),
+        (OIDC, with_condition(anyOneOf=["ops"]), {}, True),
+        (OIDC, with_condition(anyOneOf=["ops"]), with_condition(anyOneOf=["dev"]), False),
+        (OIDC, with_condition(notAnyOf=["left", "guests"]), with_condition(notAnyOf=["left"]), True),
+    ],
+)
+async def test_a_successor_that_omits_a_restriction_is_held(env, manifest, before, after, is_held):
+    domain = await attach(env, manifest, **before)
+    await prune(env)
+
+    found = await create(env, manifest, **after)
+    assert found["DomainReady"] == ("False/ChangeHeldBack" if is_held else "True/DomainProvisioned")
+
+    if is_held:
+        await annotate(env, FORCE_ROLLOUT, (await env.stored())["status"]["heldChange"]["revision"])
+    assert await roll_out(env) == domain
