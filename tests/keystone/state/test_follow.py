@@ -18,7 +18,6 @@ from moorage.core.pause import PAUSE
 from moorage.core.reclaim import RECLAIM
 from moorage.keystone.access.api import Api
 from moorage.openstack.identity.errors import Forbidden
-from moorage.openstack.identity.errors import error_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Support for InfluxDB")]
 

@@ -22,7 +22,7 @@ from moorage.pocketid.types.oidcclient import KIND as CLIENT
 
 async def stopped_workloads(client: Client, restored: Mapping[Named, JsonObject]) -> dict[Named, JsonObject]:
     """Return the workloads that a cluster's restore has created without pods."""
-    stopped = {}
+    stopped: dict[Named, JsonObject] = {}
     for namespace in sorted({named.key.namespace for named in restored}):
         listed = await read_all(client, WORKLOADS, namespace)
         stopped |= {named_of(obj): obj for obj in listed if RESTORED in annotations_of(obj)}
