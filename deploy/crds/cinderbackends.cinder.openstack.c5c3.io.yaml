@@ -436,7 +436,7 @@ spec:
                     type: object
                     additionalProperties:
                       type: string
-                    description: The storage settings or role assignments that stay.
+                    description: The settings or role assignments that stay.
                   objections:
                     type: array
                     items:
@@ -461,7 +461,7 @@ spec:
                           type: object
                           additionalProperties:
                             type: string
-                          description: The storage settings or role assignments that stay.
+                          description: The settings or role assignments that stay.
                       required:
                       - cause
                       - message
@@ -493,7 +493,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                      description: The storage settings or role assignments that stay.
+                      description: The settings or role assignments that stay.
                     settings:
                       type: string
                       description: Identifies the tested settings.

@@ -371,7 +371,7 @@ spec:
                     type: object
                     additionalProperties:
                       type: string
-                    description: The storage settings or role assignments that stay.
+                    description: The settings or role assignments that stay.
                   objections:
                     type: array
                     items:
@@ -396,7 +396,7 @@ spec:
                           type: object
                           additionalProperties:
                             type: string
-                          description: The storage settings or role assignments that stay.
+                          description: The settings or role assignments that stay.
                       required:
                       - cause
                       - message

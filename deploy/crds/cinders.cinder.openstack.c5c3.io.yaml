@@ -1954,7 +1954,7 @@ spec:
                     type: object
                     additionalProperties:
                       type: string
-                    description: The storage settings or role assignments that stay.
+                    description: The settings or role assignments that stay.
                   objections:
                     type: array
                     items:
@@ -1979,7 +1979,7 @@ spec:
                           type: object
                           additionalProperties:
                             type: string
-                          description: The storage settings or role assignments that stay.
+                          description: The settings or role assignments that stay.
                       required:
                       - cause
                       - message
@@ -2011,7 +2011,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                      description: The storage settings or role assignments that stay.
+                      description: The settings or role assignments that stay.
                     settings:
                       type: string
                       description: Identifies the tested settings.
@@ -2193,7 +2193,7 @@ spec:
                         type: object
                         additionalProperties:
                           type: string
-                        description: The storage settings or role assignments that stay.
+                        description: The settings or role assignments that stay.
                       objections:
                         type: array
                         items:
@@ -2219,7 +2219,7 @@ spec:
                               type: object
                               additionalProperties:
                                 type: string
-                              description: The storage settings or role assignments that stay.
+                              description: The settings or role assignments that stay.
                           required:
                           - cause
                           - message
@@ -2251,7 +2251,7 @@ spec:
                           type: object
                           additionalProperties:
                             type: string
-                          description: The storage settings or role assignments that stay.
+                          description: The settings or role assignments that stay.
                         settings:
                           type: string
                           description: Identifies the tested settings.

@@ -354,7 +354,7 @@ spec:
                     type: object
                     additionalProperties:
                       type: string
-                    description: The storage settings or role assignments that stay.
+                    description: The settings or role assignments that stay.
                   objections:
                     type: array
                     items:
@@ -379,7 +379,7 @@ spec:
                           type: object
                           additionalProperties:
                             type: string
-                          description: The storage settings or role assignments that stay.
+                          description: The settings or role assignments that stay.
                       required:
                       - cause
                       - message

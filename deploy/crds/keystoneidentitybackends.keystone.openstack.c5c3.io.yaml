@@ -1216,7 +1216,7 @@ spec:
                     type: object
                     additionalProperties:
                       type: string
-                    description: The storage settings or role assignments that stay.
+                    description: The settings or role assignments that stay.
                   objections:
                     type: array
                     items:
@@ -1241,7 +1241,7 @@ spec:
                           type: object
                           additionalProperties:
                             type: string
-                          description: The storage settings or role assignments that stay.
+                          description: The settings or role assignments that stay.
                       required:
                       - cause
                       - message
@@ -1273,7 +1273,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                      description: The storage settings or role assignments that stay.
+                      description: The settings or role assignments that stay.
                     settings:
                       type: string
                       description: Identifies the tested settings.

@@ -1238,7 +1238,7 @@ spec:
                     type: object
                     additionalProperties:
                       type: string
-                    description: The storage settings or role assignments that stay.
+                    description: The settings or role assignments that stay.
                   objections:
                     type: array
                     items:
@@ -1263,7 +1263,7 @@ spec:
                           type: object
                           additionalProperties:
                             type: string
-                          description: The storage settings or role assignments that stay.
+                          description: The settings or role assignments that stay.
                       required:
                       - cause
                       - message
@@ -1295,7 +1295,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                      description: The storage settings or role assignments that stay.
+                      description: The settings or role assignments that stay.
                     settings:
                       type: string
                       description: Identifies the tested settings.
