@@ -113,6 +113,7 @@ systems:
       - list
       - watch
       - create
+      - patch
       - delete
     - apiGroups:
       - ''
@@ -418,6 +419,7 @@ systems:
       - list
       - watch
       - create
+      - patch
       - delete
     - apiGroups:
       - ''

@@ -10,7 +10,7 @@ _APPLIED: Final = (*_READ, "create", "patch")
 
 ACCESS: Final = (
     Access("", ("secrets",), (*_APPLIED, "delete")),
-    Access("", ("configmaps",), (*_READ, "create", "delete")),
+    Access("", ("configmaps",), (*_APPLIED, "delete")),
     Access("", ("services",), _APPLIED),
     Access("", ("pods",), ("list",)),
     Access("", ("events",), ("list",)),

@@ -1,10 +1,11 @@
 """Adopt the children that have lost their owner reference.
 
-Velero restores every object without one, and so does a deletion with `--cascade=orphan` leave them. They record what is
-in effect, so a resource that ignored them would take itself for a first installation.
+Velero restores every object without one, and a deletion with `--cascade=orphan` removes it. The children record what
+is in effect, so a resource that ignored them would take itself for a first installation.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 
 from moorage.core.meta import (
@@ -18,6 +19,7 @@ from moorage.core.meta import (
     owners_of,
     ref_of,
 )
+from moorage.kube.errors import Forbidden
 from moorage.render.bundle import BASE_LABEL
 
 from .context import ReconcileContext
@@ -55,7 +57,10 @@ class Orphans:
             for child in ctx.cache.list(kind, index=self._index, value=str(key_of(owner))):
                 version = child["metadata"]["resourceVersion"]
                 metadata = {"resourceVersion": version, "ownerReferences": [owner_reference(ref_of(owner))]}
-                await ctx.patch(kind, key_of(child), {"metadata": metadata})
+
+                # Some clusters also require the right to delete the child. It is then reported as foreign.
+                with suppress(Forbidden):
+                    await ctx.patch(kind, key_of(child), {"metadata": metadata})
 
     @property
     def _index(self) -> str:

@@ -417,16 +417,19 @@ class Reconciler:
         generation = obj["metadata"].get("generation", 0)
         now = format_timestamp(self.ctx.now())
         key = key_of(obj)
+        copy = self.spec.status_copy
 
         live: JsonObject | None = self.ctx.cache.get(rt, key) or obj
         for _ in range(4):
             if live is None or live["metadata"].get("uid") != uid:
                 return {}, {}
 
-            refusals = self.ctx.probes.lockouts.to_store((rt, key), live, self.ctx.now())
-            desired = desired_status(live, report, generation, now, refusals) | acknowledgement(obj)
-            if self.spec.status_copy is not None and children is not None:
-                desired = self.spec.status_copy.counted(children, live, desired)
+            # The status may have been emptied during this reconcile, and the report has only what it changes.
+            base = copy.latest(children, live) if copy and children else live
+            refusals = self.ctx.probes.lockouts.to_store((rt, key), base, self.ctx.now())
+            desired = desired_status(base, report, generation, now, refusals) | acknowledgement(obj)
+            if copy and children:
+                desired = copy.counted(children, base, desired)
 
             patch = merge_patch(live.get("status") or {}, desired)
             if not patch:

@@ -17,8 +17,8 @@ from tests.real.http_probe import probe
 from tests.real.process import poll
 from tests.waiting import until
 
-from moorage.app.connection.cluster import FIELD_MANAGER
-from moorage.core.meta import Key
+from moorage.app.connection.cluster import FIELD_MANAGER, desired_state
+from moorage.core.meta import key_of
 from moorage.kube import resources
 
 GUIDE = "docs/guides/backup-kubernetes.md"
@@ -40,7 +40,7 @@ async def run(cluster, script):
 
 async def follow(cluster, heading):
     [script] = blocks(GUIDE, heading, "shell")
-    return await run(cluster, script)
+    return await run(cluster, script.replace("--timeout 10m", "--timeout 2s"))  # a held edit never becomes Ready
 
 
 def reader_folder(cluster):
@@ -85,10 +85,15 @@ async def operator_stopped(cluster, api):
     """Its webhooks go with it, as in a cluster that does not have the chart yet."""
     for replica in cluster.replicas:
         await asyncio.to_thread(replica.stop)
-    for webhooks in (resources.VALIDATING_WEBHOOKS, resources.MUTATING_WEBHOOKS):
-        await api.client.delete(webhooks, Key("", "moorage"))
+
+    webhooks = await objects_of(api.client, (resources.VALIDATING_WEBHOOKS, resources.MUTATING_WEBHOOKS))
+    for kind, obj in webhooks:
+        await api.client.delete(kind, key_of(obj))
 
     yield
+
+    for kind, obj in webhooks:
+        await api.client.create(kind, desired_state(obj, kind, ""))
 
     service = await api.client.get(resources.SERVICES, api.key("keystone"))
     cluster.forget_names()

@@ -1,11 +1,16 @@
 """The copy of a backend's status, and the other records that outlast a loss."""
 
+from dataclasses import replace
+
 import pytest
+from tests.crashpoints import cached_context
 from tests.guarantees import cinder, keystone
-from tests.keystone.external.harness import BACKENDS
+from tests.keystone.external.harness import BACKENDS, LOOPBACK
 
 from moorage.core.meta import key_of, owners_of
+from moorage.keystone.backend.controller import CONTROLLER
 from moorage.kube.resources import CONFIG_MAPS, DEPLOYMENTS, JOBS, SECRETS
+from moorage.runtime.reconciler import Reconciler
 
 from . import losses
 from .holds import HOLDS
@@ -28,6 +33,25 @@ async def test_a_pending_removal_is_applied_after_a_lost_status(subject):
 
     assert subject.removed.isdisjoint(await subject.access())
     assert "StatusRecovered" in [event.reason for event in subject.harness.events]
+
+
+async def test_a_status_that_is_emptied_during_a_reconcile_keeps_its_records(subject):
+    *earlier, held = HOLDS[type(subject)]["lost-filter"]
+    for edit in earlier:
+        await subject.edit(edit)
+    await subject.settle()
+    accepted = (await subject.stored())["status"]["accepted"]
+
+    async def observe_and_lose_status(ctx, key):
+        state = await CONTROLLER.observe(ctx, key)
+        await losses.emptied_status(subject, None, None)
+        return state
+
+    await subject.edit(held)
+    async with cached_context(subject.client, [CONTROLLER], allowed=LOOPBACK) as ctx:
+        await Reconciler(replace(CONTROLLER, observe=observe_and_lose_status), ctx)(subject.key)
+
+    assert (await subject.stored())["status"]["accepted"] == accepted
 
 
 async def test_an_older_copy_is_replaced(subject):

@@ -21,6 +21,7 @@ from moorage.app.resources.deletion_effects import effects
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.meta import Key
 from moorage.keystone.types.backend import ADOPT, ADOPT_CONFIG
+from moorage.kube.resources import SECRETS
 
 HOLDS = {"LDAP": "ConfigProjected", "OIDC": "FederationObjectsReady"}
 
@@ -214,6 +215,7 @@ async def test_marker_replaces_a_lost_status(env, kind):
     before = populate(env.cloud, kind)
     await adopt(env, kind)
     await env.client.patch(BACKENDS, Key(NAMESPACE, "corp"), {"status": None}, subresource="status")
+    await env.delete("corp-served-status", SECRETS)
 
     await remove(env, annotations={ADOPT: None, ADOPT_CONFIG: None})
 

@@ -142,9 +142,9 @@ async def test_deleting_the_connection_secret_does_not_skip_the_check(env):
 async def test_database_in_use_is_not_checked_again(env):
     await env.drive()
     env.running = (CHECK,)
-    await env.client.delete(DEPLOYMENT, env.key)
-    await env.client.delete(SECRET, Key(env.namespace, "keystone-db-connection"))
-    await env.drive()
+    for kind, name in ((DEPLOYMENT, "keystone"), (SECRET, "keystone-db-connection")):  # both at once are a restore
+        await env.client.delete(kind, Key(env.namespace, name))
+        await env.drive()
     for name in ("keystone-db", "keystone-admin"):
         await env.client.patch(
             SECRET, Key(env.namespace, name), {"data": {"password": base64.b64encode(b"n@w").decode()}}

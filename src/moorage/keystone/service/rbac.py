@@ -11,7 +11,7 @@ _APPLIED: Final = (*_READ, "create", "patch")
 
 ACCESS: Final = (
     Access("", ("secrets",), (*_APPLIED, "update", "delete")),
-    Access("", ("configmaps",), (*_READ, "create", "delete")),
+    Access("", ("configmaps",), (*_APPLIED, "delete")),
     Access("", ("services",), (*_APPLIED, "delete")),
     # Where OwnerReferencesPermissionEnforcement is on, as on OpenShift, changing a claim's owner needs `delete`.
     Access("", ("persistentvolumeclaims",), (*_APPLIED, "delete")),

@@ -600,7 +600,7 @@ async def test_adopted_provider_is_disabled_until_the_rollout(env: Harness) -> N
     assert conditions(await env.stored())["Ready"] == "True/AllReady"
     assert found.protocols["acme", "openid"]["mapping_id"] == "acme-mapping"
     await env.client.patch(BACKENDS, KEY, {"metadata": {"annotations": {ADOPT: None}}, "status": None})
-    await env.client.patch(BACKENDS, KEY, {"status": None}, subresource="status")
+    await env.lose_status()
     env.stub.requests.clear()
     await settle(env)
     assert conditions(await env.stored())["Ready"] == "True/AllReady"
@@ -627,7 +627,7 @@ async def test_an_identity_provider_of_another_domain_cannot_be_adopted(env: Har
 async def test_backend_restored_without_status_recognizes_its_objects(env: Harness) -> None:
     """The provider's description proves ownership, so only the record is rewritten."""
     before = await attached(env)
-    await env.client.patch(BACKENDS, KEY, {"status": None}, subresource="status")
+    await env.lose_status()
     await settle(env)
     stored = await env.stored()
     assert stored is not None

@@ -189,7 +189,7 @@ async def test_backend_restored_without_status_recognizes_its_domain(env: Harnes
     """The domain ID is derived from the backend's UID, which proves ownership."""
     await attached(env)
     before = copy.deepcopy(env.stub.domains)
-    await env.client.patch(BACKENDS, KEY, {"status": None}, subresource="status")
+    await env.lose_status()
     env.stub.requests.clear()
     await settle(env)
     assert conditions(await env.stored())["Ready"] == "True/AllReady"
@@ -199,7 +199,7 @@ async def test_backend_restored_without_status_recognizes_its_domain(env: Harnes
 async def test_renamed_domain_is_recognized_without_status(env: Harness) -> None:
     """Creation conflicts on the ID, which identifies the domain, so its name is restored."""
     await attached(env)
-    await env.client.patch(BACKENDS, KEY, {"status": None}, subresource="status")
+    await env.lose_status()
     (id,) = [id for id, domain in env.stub.domains.items() if domain["name"] == "corp"]
     env.stub.domains[id]["name"] = "stolen"
     await settle(env)
@@ -453,7 +453,7 @@ async def test_every_crash_point_of_attach_and_detach_converges(tmp_path: Path, 
         names = sorted((item["name"], item["enabled"]) for item in env.stub.domains.values())
         return await env.stored(), names
 
-    assert await every_crash_point(new_harness, drive, state) == (6 if policy == "Retain" else 8)
+    assert await every_crash_point(new_harness, drive, state) == (8 if policy == "Retain" else 10)
 
 
 async def _live(env: Harness) -> JsonObject:

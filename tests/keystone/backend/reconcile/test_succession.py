@@ -193,16 +193,20 @@ async def test_refused_tag_delays_no_revocation(env):
 
 
 @pytest.mark.parametrize(
-    ("manifest", "source"),
+    ("manifest", "source", "restrictions"),
     [
-        (LDAP, "ed54d7e5a2d9279b.74b480e3a788cbff.66927183c9824a60.164048287e4a43d8"),
-        (OIDC, "88d41472f4ae931b.0deab5e4120fa5ea.d16ac33f91110ad5.97994ac8c89c2b08"),
+        (LDAP, "ed54d7e5a2d9279b.74b480e3a788cbff.66927183c9824a60.164048287e4a43d8", []),
+        (
+            OIDC,
+            "88d41472f4ae931b.0deab5e4120fa5ea.d16ac33f91110ad5.97994ac8c89c2b08",
+            ["moorage:restrictions:5848c4ce"],
+        ),
     ],
 )
-async def test_stored_tag_never_changes(env, manifest, source):
+async def test_stored_tag_never_changes(env, manifest, source, restrictions):
     domain = await attach(env, manifest)
 
-    assert env.stub.domains[domain]["tags"] == [f"moorage:lineage:9bcc10e6c6e40c23:{source}"]
+    assert env.stub.domains[domain]["tags"] == [f"moorage:lineage:9bcc10e6c6e40c23:{source}", *restrictions]
 
 
 def with_condition(**condition):
