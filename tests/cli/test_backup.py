@@ -181,10 +181,10 @@ def test_a_change_that_gzip_does_not_notice_fails_the_checksum(backup):
     refused(backup, "checksum")
 
 
-@pytest.mark.parametrize("constant", ["FORMAT", "STORE_FORMAT"])
-def test_a_newer_format_is_refused(data, tmp_path, monkeypatch, constant):
+@pytest.mark.parametrize("field", ["format", "storeFormat"])
+def test_a_newer_format_is_refused(data, tmp_path, monkeypatch, field):
     with monkeypatch.context() as patch:
-        patch.setattr(archive, constant, 99)
+        patch.setitem(archive.MACHINE.formats, field, 99)
         create_backup(data, tmp_path / "b")
     refused(tmp_path / "b", "ormat 99.*Upgrade Moorage")
 

@@ -63,8 +63,8 @@ _GROUPS = {
     "One-Machine Commands": {
         "up": ("up", "Run everything on one machine, without Kubernetes."),
         "down": ("down", "Stop one-machine mode and keep its data."),
-        "backup": ("backup", "Back up the data of one-machine mode."),
-        "restore": ("restore", "Restore a backup of one-machine mode."),
+        "backup": ("backup", "Back up one machine, or a cluster's resources."),
+        "restore": ("restore", "Restore a backup of one machine, or of a cluster."),
     },
     "Kubernetes Commands": {
         "run": ("run", "Run the operator against a Kubernetes cluster."),

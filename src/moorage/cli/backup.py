@@ -22,7 +22,7 @@ from moorage.cli.output import counted, print_note, print_warning
     shell_complete=completers.namespaces,
 )
 def command(archive: Path, data: str, kubeconfig: str | None, context: str | None, namespace: str | None) -> None:
-    """Back up one machine, or Moorage's resources on a cluster.
+    """Back up one machine, or a cluster's resources.
 
     The archive holds keys and passwords. Only you can read it, and it is not encrypted.
 
