@@ -103,7 +103,7 @@ def test_round_trip(moorage, server, tmp_path):
     call(server, add_claim)
     call(server, lambda client: client.apply(BACKENDS, manifests[-1]))  # under the manager of the first apply
     assert run("resume", "--restored", "-f", "-").stdout.count("resumed") == 2
-    assert call(server, lambda client: client.get(DEPLOYMENTS, KEYSTONE_KEY))["spec"]["replicas"] == 3
+    assert not call(server, restored_resources)
 
 
 @pytest.mark.parametrize(

@@ -21,6 +21,11 @@ def is_paused(obj: JsonObject) -> bool:
     return RESTORED in annotations or str(annotations.get(PAUSE, "false")).lower() != "false"
 
 
+def is_stopped_by_restore(workload: JsonObject | None) -> bool:
+    """Whether a cluster's restore has created this workload without pods. The annotation has their former number."""
+    return workload is not None and RESTORED in annotations_of(workload) and workload["spec"].get("replicas") == 0
+
+
 def pause_message(obj: JsonObject, related: Iterable[JsonObject | None], *, is_command: bool = False) -> str:
     """Explain the pause of the object, or of a related one that it shares. Return "" if there is none."""
     paused = next((item for item in (obj, *related) if item is not None and is_paused(item)), None)

@@ -187,10 +187,13 @@ class Reconciler:
         self._record_events(obj, (Event("Warning", reason, message),), changed=changed)
 
     async def _write_not_ready(self, obj: JsonObject, reason: str, message: str) -> bool:
-        """Set Ready to False, and return whether the status changed."""
-        stored = conditions.from_wire(status_of(obj).get("conditions"))
-        others = [item for item in stored if item.type != "Ready"]
-        report = Report((*others, conditions.false("Ready", reason, message)), held=held_change_of(obj))
+        """Set Ready to False, and return whether the status changed. A restore may be writing the rest meanwhile."""
+
+        def report(live: JsonObject) -> Report:
+            stored = conditions.from_wire(status_of(live).get("conditions"))
+            others = [item for item in stored if item.type != "Ready"]
+            return Report((*others, conditions.false("Ready", reason, message)), held=held_change_of(live))
+
         patch, _ = await self._write_status(obj, report)
         return bool(patch)
 
@@ -403,7 +406,7 @@ class Reconciler:
         raise refused
 
     async def _write_status(
-        self, obj: JsonObject, report: Report, children: ReconcileContext | None = None
+        self, obj: JsonObject, report: Report | Callable[[JsonObject], Report], children: ReconcileContext | None = None
     ) -> tuple[JsonObject, JsonObject]:
         """Patch the status if it differs. Return the patch and the stored status, both empty if nothing was sent.
 
@@ -427,7 +430,8 @@ class Reconciler:
             # The status may have been emptied during this reconcile, and the report has only what it changes.
             base = copy.latest(children, live) if copy and children else live
             refusals = self.ctx.probes.lockouts.to_store((rt, key), base, self.ctx.now())
-            desired = desired_status(base, report, generation, now, refusals) | acknowledgement(obj)
+            current = report if isinstance(report, Report) else report(base)
+            desired = desired_status(base, current, generation, now, refusals) | acknowledgement(obj)
             if copy and children:
                 desired = copy.counted(children, base, desired)
 

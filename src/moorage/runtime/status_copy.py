@@ -70,7 +70,7 @@ class StatusCopy:
 
     async def save(self, ctx: ReconcileContext, obj: JsonObject) -> None:
         """Write the copy if it is missing or older. Raises ForeignObject if another Secret has its name."""
-        if _version(obj) <= self._copied_version(ctx, obj):
+        if ctx.is_command or _version(obj) <= self._copied_version(ctx, obj):
             return
 
         key = _key(obj)
@@ -99,7 +99,7 @@ class StatusCopy:
         return json_digest(self.subject(obj["spec"]))[:16]
 
     def _copied_version(self, ctx: ReconcileContext, obj: JsonObject) -> int:
-        copy = None if ctx.is_command else ctx.cache.peek(SECRETS, _key(obj))
+        copy = ctx.cache.peek(SECRETS, _key(obj))
         version = text_at(copy, "metadata", "labels", _VERSION_LABEL)
         if not version.isdecimal() or text_at(copy, "metadata", "labels", _SUBJECT_LABEL) != self._subject(obj):
             return 0

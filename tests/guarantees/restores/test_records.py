@@ -6,8 +6,13 @@ import pytest
 from tests.crashpoints import cached_context
 from tests.guarantees import cinder, keystone
 from tests.keystone.external.harness import BACKENDS, LOOPBACK
+from tests.keystone.service.directory_jobs import is_directory_trial
+from tests.keystone.service.harness import KeystoneHarness
 
+from moorage.app.backup.cluster_objects import read_objects
+from moorage.app.backup.cluster_restore import restore_cluster
 from moorage.core.meta import key_of, owners_of
+from moorage.core.pause import PAUSED, RESTORED
 from moorage.keystone.backend.controller import CONTROLLER
 from moorage.kube.resources import CONFIG_MAPS, DEPLOYMENTS, JOBS, SECRETS
 from moorage.runtime.reconciler import Reconciler
@@ -134,3 +139,47 @@ async def test_the_database_is_checked_before_restored_pods_can_start(subject, t
 
     assert [key_of(job).name for _, job in await losses.objects_of(subject.client, [JOBS])] == ["other-db-check"]
     assert await subject.harness.get("other-db-connection", SECRETS) is None
+
+
+@pytest.mark.parametrize("subject", [keystone.Ldap], indirect=True)
+async def test_restored_pods_never_admit_a_user_who_was_excluded_since(subject, tmp_path, monkeypatch):
+    archive = await losses.back_up(subject.client, tmp_path)
+    await losses.lose_cluster(subject.client)
+    await restore_cluster(subject.client, read_objects(archive))
+    await subject.edit(subject.edits)
+    await losses.resume_all(subject.client)
+
+    served = []
+    run_pods = KeystoneHarness.node
+
+    async def note_files(harness, ctx):
+        if (await subject.harness.get("keystone", DEPLOYMENTS))["spec"]["replicas"]:
+            served.append(await subject.access())
+
+        # The test of the edit ends only after all other Jobs.
+        jobs = [job for _, job in await losses.objects_of(subject.client, [JOBS]) if not job["status"]]
+        trials = [key_of(job).name for job in jobs if is_directory_trial(job)]
+        harness.running = trials if len(trials) < len(jobs) else ()
+        return await run_pods(harness, ctx)
+
+    monkeypatch.setattr(KeystoneHarness, "node", note_files)
+    await subject.settle()
+
+    assert served
+    assert all("alice" in access and "mallory" not in access for access in served)
+
+
+async def test_a_pause_keeps_the_status_that_a_restore_writes_meanwhile(subject):
+    saved = (await subject.stored())["status"]
+    await subject.harness.delete(COPY, SECRETS)
+    await subject.harness.edit(annotations={RESTORED: "true"})
+    await losses.emptied_status(subject, None, None)
+
+    async def restore_status(_ctx, _key, _obj):
+        await losses.replace_status(subject, saved)
+
+    async with cached_context(subject.client, [CONTROLLER], allowed=LOOPBACK) as ctx:
+        await Reconciler(replace(CONTROLLER, protect=restore_status), ctx)(subject.key)
+
+    assert await subject.harness.reason("Ready") == PAUSED
+    assert await subject.harness.reason("DomainReady") == "DomainProvisioned"

@@ -16,7 +16,7 @@ from moorage.core import conditions
 from moorage.core.errors import RefusedError
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject, Key, annotations_of, is_terminating, key_of, owners_of, status_of
-from moorage.core.pause import RESTORED
+from moorage.core.pause import RESTORED, is_stopped_by_restore
 from moorage.core.reclaim import RECLAIM
 from moorage.keystone.backend.settings.reference import is_external
 from moorage.kube.client import Client
@@ -101,7 +101,7 @@ def _refuse_conflicts(
 
     if conflicts:
         why = f"already has {join_limited([str(named) for named in conflicts], 3)}"
-        fix = f"{_NOTHING}. Restore into a cluster without them, before you apply your manifests"
+        fix = f"{_NOTHING}. Restore into an empty cluster or namespace, before you apply your manifests"
         raise RefusedError("the cluster", why, fix)
 
 
@@ -196,8 +196,8 @@ def _child(saved: JsonObject, uids: Mapping[str, str]) -> JsonObject:
     if owners:
         obj["metadata"]["ownerReferences"] = owners
 
-    if type_of(saved) in WORKLOADS:
-        obj["metadata"]["annotations"].setdefault(RESTORED, str(saved["spec"].get("replicas", 1)))
+    if type_of(saved) in WORKLOADS and not is_stopped_by_restore(saved):
+        obj["metadata"]["annotations"][RESTORED] = str(saved["spec"].get("replicas", 1))
         obj["spec"] = saved["spec"] | {"replicas": 0}
 
     if type_of(saved) == SERVICES:

@@ -11,7 +11,7 @@ from moorage.app.connection.selection import Named
 from moorage.app.resources.triggers import annotate
 from moorage.cinder.types.service import KIND as CINDER
 from moorage.core.meta import JsonObject, Key, annotations_of, controlled_by, is_terminating, key_of, text_at
-from moorage.core.pause import RESTORED
+from moorage.core.pause import RESTORED, is_stopped_by_restore
 from moorage.core.secret_data import as_stored
 from moorage.keystone.backend.settings.reference import keystone_key, keystone_type
 from moorage.kube.client import Client
@@ -25,7 +25,7 @@ async def stopped_workloads(client: Client, restored: Mapping[Named, JsonObject]
     stopped: dict[Named, JsonObject] = {}
     for namespace in sorted({named.key.namespace for named in restored}):
         listed = await read_all(client, WORKLOADS, namespace)
-        stopped |= {named_of(obj): obj for obj in listed if RESTORED in annotations_of(obj)}
+        stopped |= {named_of(obj): obj for obj in listed if is_stopped_by_restore(obj)}
     return stopped
 
 
@@ -130,8 +130,12 @@ async def _missing_claim(client: Client, workloads: Mapping[Named, JsonObject]) 
 
 
 async def resume(client: Client, named: Named, obj: JsonObject, workloads: Mapping[Named, JsonObject]) -> None:
-    """Start the resource's pods, and end its pause. Its controller would not start those whose edit it holds back."""
-    for child, workload in _workloads_of(obj, workloads).items():
+    """Start the resource's pods, and end its pause. Its controller would not start those whose edit it holds back.
+
+    A Keystone's controller does, once the backup's files admit nobody who has been excluded since.
+    """
+    stopped = {} if obj["kind"] == "Keystone" else _workloads_of(obj, workloads)
+    for child, workload in stopped.items():
         replicas = int(annotations_of(workload)[RESTORED])
         await client.patch(*child, {"metadata": {"annotations": {RESTORED: None}}, "spec": {"replicas": replicas}})
 

@@ -169,15 +169,15 @@ def held_succession(state: BackendState, domain: Domain) -> HeldChange:
 
 def _held_restriction(state: BackendState, domain: Domain) -> HeldChange:
     if state.in_effect.spec.ldap:
-        lines = "a filter or an option for disabled accounts"
+        lines = "a filter, or an option for disabled accounts,"
         fields: tuple[str, ...] = ("spec.ldap.users.filter", "spec.ldap.groups.filter", "spec.extraOptions")
     else:
-        lines = "a condition of a mapping rule, or an excluded value"
+        lines = "a condition of a mapping rule, or an excluded value,"
         fields = ("spec.mappings",)
 
     message = (
-        f"domain {state.domain_name!r} belonged to an earlier backend of this name, which had {lines} that this one"
-        " omits. Users whom it kept out would get their accounts back. Restore that line"
+        f"domain {state.domain_name!r} was last served with {lines} that this manifest omits, and the earlier settings"
+        " are unknown. So that those whom it kept out get no access, nobody can log in until you restore that line"
     )
     return HeldChange(causes.ADOPTION_DIFFERS, _revision(state, domain), message, fields)
 
