@@ -19,7 +19,8 @@ from tests.real.existing_cloud import CLOUD
 
 from demos.cloud_in_use import CloudCommands, users_logging_in
 from demos.steps import expect, log, run_demo
-from moorage.keystone.types.backend import ADOPT, RECLAIM
+from moorage.core.reclaim import RECLAIM
+from moorage.keystone.types.backend import ADOPT
 
 OPTIONS = f"-f manifests --os-cloud {CLOUD} --state state.json --out files"
 PROJECT = "lab"

@@ -20,6 +20,7 @@ SERVER, INSTALL, CLIENT = (
 )
 PACKAGE = "mariadb-server"
 RELEASE_11_8 = Suite("trixie", ("mariadb-client-core", "mariadb-server-core"))
+DUMP_CLIENT = "mariadb-dump"
 
 
 @dataclass
@@ -78,7 +79,7 @@ class MariaDb(Database):
 
     def dump(self) -> str:
         """Return the statements that `sql` needs to replace Keystone's database with its current content."""
-        argv = ["mariadb-dump", "--no-defaults", f"--socket={self.socket}", "--user=root", "--single-transaction", NAME]
+        argv = [DUMP_CLIENT, "--no-defaults", f"--socket={self.socket}", "--user=root", "--single-transaction", NAME]
         return f"USE {NAME};\n" + subprocess.check_output(argv, text=True)
 
     def is_blocked(self) -> bool:
