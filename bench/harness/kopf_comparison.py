@@ -28,7 +28,7 @@ from bench.harness.table import Row, lead_row, paired, spread
 from moorage.core.meta import JsonObject
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
-from moorage.kube.errors import AlreadyExists, Expired, NotFound
+from moorage.kube.errors import AlreadyExists, ApiError, Expired
 from moorage.kube.resources import CORE_EVENTS, CRDS, SECRETS
 from moorage.schema.kind import Kind
 
@@ -273,5 +273,5 @@ async def install_crds(client: Client, *kinds: Kind[Any]) -> None:
                 try:
                     await client.list(kind.resource)
                     break
-                except NotFound:
+                except ApiError:  # while a CRD is being established, its 404 looks like a proxy's
                     await asyncio.sleep(0.02)

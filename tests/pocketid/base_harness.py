@@ -8,7 +8,7 @@ from tests.waiting import until
 
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.kube.client import Client
-from moorage.kube.errors import AlreadyExists, NotFound
+from moorage.kube.errors import AlreadyExists, ApiError, NotFound
 from moorage.kube.resources import CRDS, NAMESPACES, SECRETS
 from moorage.schema.kind import Kind
 
@@ -61,7 +61,7 @@ async def wait_until_served(client: Client, rt: ResourceType) -> None:
     async def is_served() -> bool:
         try:
             await client.list(rt)
-        except NotFound:
+        except ApiError:  # while a CRD is being established, its 404 looks like a proxy's
             return False
         return True
 

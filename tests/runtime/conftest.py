@@ -13,7 +13,7 @@ from moorage.apiserver.server import Server
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
-from moorage.kube.errors import AlreadyExists, NotFound
+from moorage.kube.errors import AlreadyExists, ApiError, NotFound
 from moorage.kube.resources import CONFIG_MAPS, CORE_EVENTS, CRDS, LEASES, SECRETS
 from moorage.kube.watch import WatchTiming
 from moorage.runtime import logs
@@ -81,7 +81,7 @@ async def served(client: Client) -> bool:
     """Return whether the API server serves Widgets yet."""
     try:
         await client.list(KIND.resource)
-    except NotFound:
+    except ApiError:  # while a CRD is being established, its 404 looks like a proxy's
         return False
     return True
 
