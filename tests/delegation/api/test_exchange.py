@@ -74,7 +74,7 @@ async def test_the_users_revocation_controls_end_the_chain(service, cloud, chang
 async def test_a_revocation_is_neither_missed_in_an_outage_nor_forgotten(service, cloud, alice, proxy):
     root = alice.login(alice.scope)
     token = (await service.exchange(root)).token
-    proxy.respond("/OS-REVOKE", 500, {}, once=True)
+    proxy.respond("/OS-REVOKE", 503, {}, once=True)
     cloud.revoke(root)
     assert (await service.renew(token)).status == 503
     assert (await service.renew(token)).error == REFUSED

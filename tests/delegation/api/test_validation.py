@@ -73,7 +73,7 @@ async def test_the_facade_serves_both_kinds_of_token(service, cloud, alice, gran
     for subject in (token, alice.token):
         assert (await validate(service, subject, caller=cloud.bob.token)).status == 403
         assert (await validate(service, subject, caller="invalid")).status == 401
-        proxy.respond("/auth/tokens", 500, {}, once=True)
+        proxy.respond("/auth/tokens", 503, {}, once=True)
         assert (await validate(service, subject)).status == 503
     advance(901)
     assert (await validate(service, token)).status == 404
