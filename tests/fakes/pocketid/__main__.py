@@ -13,6 +13,7 @@ import sys
 
 from .fake import API_KEY, Fake
 from .server import serving
+from .versions import DEFAULT_VERSION
 
 
 def _options() -> argparse.Namespace:
@@ -21,7 +22,7 @@ def _options() -> argparse.Namespace:
     )
     parser.add_argument("--port", type=int, default=1411, help="0 takes a free one")
     parser.add_argument("--host", default="127.0.0.1")
-    parser.add_argument("--version", default="2.14.0", help="what it says it is, and can do")
+    parser.add_argument("--version", default=DEFAULT_VERSION, help="what it says it is, and can do")
     parser.add_argument("--app-url", default="", help="its public address; the one it listens on unless given")
     parser.add_argument("--rate-limit", action="store_true", help="100 requests a second, 300 at once")
     parser.add_argument("--clock-offset", type=float, default=0.0, help="seconds its clock is ahead")

@@ -6,21 +6,35 @@ import re
 import unicodedata
 from typing import Any
 
+from .access import guard_clients
 from .exchange import NO_CONTENT, Call, Response, json_response
 from .keysets import known_keys
 from .listing import bytewise, page
 from .logos import fetch_logos
-from .model import Client, new_id
-from .parsing import ApiError, FieldErrors, JsonFields, as_fields, check_length, get_or_404, missing, refused
+from .model import CLIENT_SETTINGS_OF_V3, Client, new_id
+from .parsing import (
+    ApiError,
+    FieldErrors,
+    JsonFields,
+    as_fields,
+    check_length,
+    check_signing_alg,
+    get_or_404,
+    missing,
+    refused,
+)
 from .secrets import add_secret
+from .updates import parse_update
 from .urls import is_callback, is_url
+from .versions import V3
 
-NOUN = "OIDC client"
 _ID = re.compile(r"[A-Za-z0-9._-]+")
+_ID_OF_V3 = re.compile(r"(?!~|https://)[!-~]+")
+MOST_URLS = 1000
 MOST_MINUTES = 525600
 OWNED_BY_ADMIN = (
     "description", "requiresReauthentication", "requiresPushedAuthorizationRequests", "skipConsent", "launchURL",
-    "isGroupRestricted", "accessTokenDurationMinutes", "refreshTokenDurationMinutes",
+    "isGroupRestricted", "accessTokenDurationMinutes", "refreshTokenDurationMinutes", *CLIENT_SETTINGS_OF_V3,
 )  # fmt: skip
 
 
@@ -30,13 +44,21 @@ def nfc(text: str) -> str:
 
 def from_path(call: Call) -> Client:
     """The client that the path names."""
-    client: Client = get_or_404(call.store.clients, call.params["id"], NOUN)
+    client: Client = get_or_404(call.store.clients, call.params["id"], call.fake.client_noun)
+    return client
+
+
+def to_change(call: Call) -> Client:
+    """The client that the path names, if the caller may change it."""
+    client = from_path(call)
+    guard_clients(call, [client.id])
     return client
 
 
 def parse_write(call: Call, body: JsonFields, errors: FieldErrors) -> dict[str, Any]:
     """Parse the settings of a write, defaulting omitted fields and adding errors to `faults`."""
-    name, description = body.text("name") or "", body.text("description") or ""
+    notes_member, longest_notes = ("notes", 5000) if call.fake.level >= V3 else ("description", 150)
+    name, description = body.text("name") or "", body.text(notes_member) or ""
     public = body.flag("isPublic")
     settings = {
         "name": nfc(name),
@@ -58,22 +80,51 @@ def parse_write(call: Call, body: JsonFields, errors: FieldErrors) -> dict[str, 
         ],
     }
     check_length(errors, "name", name, (1, 50))
-    check_length(errors, "description", description or "-", (0, 150))
-    _check_urls(settings, errors)
+    check_length(errors, notes_member, description or "-", (0, longest_notes))
+    _check_urls(call, settings, errors)
     for field in ("accessTokenDurationMinutes", "refreshTokenDurationMinutes"):
         if not 1 <= settings[field] <= MOST_MINUTES:
             errors.add(field, "token_duration")
     for index, identity in enumerate(settings["federatedIdentities"]):
         if identity["publicKeys"] is None or (identity["publicKeys"] and identity["jwks"]):
             errors.add(f"credentials.federatedIdentities[{index}].publicKeys", "invalid_value")
+    return settings | (_parse_members_of_v3(body, errors) if call.fake.level >= V3 else {})
+
+
+def _parse_members_of_v3(body: JsonFields, errors: FieldErrors) -> dict[str, Any]:
+    """Of all members, only an omitted `deviceCodeEnabled` keeps its stored value."""
+    settings: dict[str, Any] = {name: body.text(name) or "" for name in ("tokenSigningAlg", "claimMappingPolicyId")}
+    settings["disabled"] = body.flag("disabled")
+    if body.get("deviceCodeEnabled") is not None:
+        settings["deviceCodeEnabled"] = body.flag("deviceCodeEnabled")
+
+    check_signing_alg(errors, "tokenSigningAlg", settings["tokenSigningAlg"])
     return settings
 
 
-def _check_urls(settings: dict[str, Any], errors: FieldErrors) -> None:
+def _check_service_rules(call: Call, settings: dict[str, Any], body: JsonFields) -> None:
+    """The rules that 3.x applies after validation, also to what a patch leaves unchanged."""
+    if call.fake.level < V3:
+        return
+
+    for item in body.object("credentials").objects("federatedIdentities") or []:
+        if item.get("publicKeys") == [] and not item.text("jwks"):
+            raise refused()
+    if settings["claimMappingPolicyId"]:
+        get_or_404(call.store.policies, settings["claimMappingPolicyId"], "Claim mapping policy")
+
+
+def _check_urls(call: Call, settings: dict[str, Any], errors: FieldErrors) -> None:
     for field in ("callbackURLs", "logoutCallbackURLs"):
-        for index, url in enumerate(settings[field]):
-            if not is_callback(url):
-                errors.add(f"{field}[{index}]", "callback_url_pattern")
+        urls = settings[field]
+        if call.fake.level >= (3, 4) and len(urls) > MOST_URLS:
+            errors.add(field, "too_long")
+        elif call.fake.level >= (3, 5) and len(set(urls)) < len(urls):
+            errors.add(field, "unique")
+        else:
+            for index, url in enumerate(urls):
+                if not is_callback(url):
+                    errors.add(f"{field}[{index}]", "callback_url_pattern")
     if settings["launchURL"] is not None and not is_url(settings["launchURL"]):
         errors.add("launchURL", "invalid_format")
     if settings["backchannelLogoutURL"] and not is_url(settings["backchannelLogoutURL"]):
@@ -101,9 +152,12 @@ def create(call: Call) -> Response:
     settings = parse_write(call, body, errors)
     if id and not 2 <= len(id) <= 128:
         errors.add("id", "too_short" if len(id) < 2 else "too_long")
-    elif id and not _ID.fullmatch(id):
+    elif id and not (_ID_OF_V3 if call.fake.level >= V3 else _ID).fullmatch(id):
         errors.add("id", "client_id")
     errors.raise_if_any()
+    _check_service_rules(call, settings, body)
+    if call.fake.level >= (3, 3) and any(api.resource == id.rstrip("/") for api in call.fake.apis.values()):
+        raise refused(("id", "apiResource"))
     if id in call.store.clients:
         raise ApiError(409, "client_id_already_exists")
     client = Client(id or new_id(), settings, created=call.now)
@@ -124,23 +178,37 @@ def read_meta(call: Call) -> Response:
     return json_response(call.fake.serialize.meta(from_path(call)))
 
 
-def replace(call: Call) -> Response:
-    body, errors = as_fields(call.json()), FieldErrors()
-    settings = parse_write(call, body, errors)
-    errors.raise_if_any()
-    client = from_path(call)
+def update(call: Call) -> Response:
+    settings = parse_update(call, lambda: call.fake.serialize.client(from_path(call)), parse_write)
+    client = to_change(call)
+    body = as_fields(call.json())
+    _check_service_rules(call, settings, body)
+
+    was_public = client.public
     if client.type == "cimd":
-        settings = client.settings | {name: settings[name] for name in OWNED_BY_ADMIN}
-    client.settings = settings
+        settings = {name: value for name, value in settings.items() if name in OWNED_BY_ADMIN}
+    client.settings = settings = client.settings | settings
+    client.pkce_supported = client.pkce_supported and settings["pkceEnabled"] and not client.public
+
     if not settings["isGroupRestricted"]:
         client.groups.clear()
-    client.pkce_supported = client.pkce_supported and settings["pkceEnabled"] and not settings["isPublic"]
+    if call.fake.level >= (3, 6) and client.public and not was_public:
+        _remove_confidential_access(call, client)
+
     fetch_logos(call, client, body)
     return json_response(call.fake.serialize.client(client, groups_fresh=True))
 
 
+def _remove_confidential_access(call: Call, client: Client) -> None:
+    for (_, id), grant in call.store.grants.items():
+        if id == client.id:
+            grant.client, grant.client_permissions = False, set()
+    call.store.drop_empty_grants()
+    call.store.forget_exchanging_client(client.id)
+
+
 def delete(call: Call) -> Response:
-    call.store.delete_client(from_path(call).id)
+    call.store.delete_client(to_change(call).id)
     return NO_CONTENT
 
 
@@ -148,9 +216,10 @@ def refresh(call: Call) -> Response:
     """Refresh a metadata-document client. Any other ID that is not a URL gets a validation error, not 404."""
     client = call.store.clients.get(call.params["id"])
     if client is None and call.params["id"].startswith("https://"):
-        raise missing(NOUN)
+        raise missing(call.fake.client_noun)
     if client is None or client.type != "cimd":
         raise refused()
+    guard_clients(call, [client.id])
     client.refreshed += 1
     document = call.fake.documents.get(client.id)
     if document is None:
@@ -173,6 +242,8 @@ def set_groups(call: Call) -> Response:
     ids = as_fields(call.json()).texts("userGroupIds")
     if ids is None:
         raise refused(("userGroupIds", "required"))
-    client = from_path(call)
+    client = to_change(call)
     client.groups = {id for id in ids if id in call.store.groups}
+    if call.fake.level >= V3:
+        return json_response(call.fake.serialize.client(client))
     return json_response(call.fake.serialize.client_without_groups(client))

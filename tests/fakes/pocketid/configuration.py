@@ -5,7 +5,9 @@ from __future__ import annotations
 from typing import Any
 
 from .exchange import NO_CONTENT, Call, Response, json_response
-from .parsing import ApiError, FieldErrors, as_fields
+from .parsing import ApiError, FieldErrors, JsonFields
+from .updates import parse_update
+from .versions import V3, Level
 
 DEFAULTS = {
     "appName": "Pocket ID",
@@ -56,7 +58,31 @@ DEFAULTS = {
     "webauthnAuthenticatorAttachment": "any",
     "cimdUrlAllowlist": "[]",
 }
+DEFAULTS_OF_V3 = {
+    "appearance": "{}",
+    "smtpEnabled": "false",
+    "emailVerification": "disabled",
+    "ldapAttributeUserLanguage": "preferredLanguage",
+    "ldapAllowProfilePictureOverride": "false",
+    "webauthnAttestation": "none",
+    "emailLoginCodes": "disabled",
+    "emailLoginCodesForAdmins": "false",
+    "deviceLoginEnabled": "true",
+    "enabledFeatures": "",
+}
+REMOVED_IN_V3 = (
+    "accentColor", "disableAnimations", "emailLoginNotificationEnabled", "emailOneTimeAccessAsUnauthenticatedEnabled",
+    "emailOneTimeAccessAsAdminEnabled", "emailApiKeyExpirationEnabled", "emailVerificationEnabled",
+)  # fmt: skip
+AUTO_SECRET = "autoCreateOidcClientSecret"
 PUBLIC = (
+    "appearance",
+    "smtpEnabled",
+    "emailVerification",
+    "ldapAllowProfilePictureOverride",
+    "emailLoginCodes",
+    "emailLoginCodesForAdmins",
+    "deviceLoginEnabled",
     "appName",
     "homePageUrl",
     "accentColor",
@@ -90,9 +116,20 @@ def _kind(value: str) -> str:
     return "bool" if value in ("true", "false") else "number" if value.isdigit() else "string"
 
 
-def _serialized(call: Call, names: tuple[str, ...]) -> list[dict[str, str]]:
-    config = call.fake.config
-    return [{"key": name, "type": _kind(config[name]), "value": config[name]} for name in names]
+def _names(level: Level) -> dict[str, str]:
+    """A version's keys, each with the name under which the fake stores it."""
+    if level < V3:
+        return {name: name for name in (*DEFAULTS, *((AUTO_SECRET,) if level >= (2, 17) else ()))}
+    kept = [name for name in DEFAULTS | DEFAULTS_OF_V3 if name not in REMOVED_IN_V3]
+    return {name: name for name in kept} | {"autoCreateClientSecret": AUTO_SECRET}
+
+
+def _values(call: Call) -> dict[str, str]:
+    return {name: call.fake.config[stored] for name, stored in _names(call.fake.level).items()}
+
+
+def _serialized(call: Call) -> list[dict[str, Any]]:
+    return [{"key": name, "type": _kind(value), "value": value} for name, value in _values(call).items()]
 
 
 def read_public(call: Call) -> Response:
@@ -101,24 +138,30 @@ def read_public(call: Call) -> Response:
         {"key": name, "type": "bool", "value": value}
         for name, value in (("uiConfigDisabled", fixed), ("tracingEnabled", "false"))
     ]
-    return json_response(_serialized(call, PUBLIC) + fields)
+    return json_response([item for item in _serialized(call) if item["key"] in PUBLIC] + fields)
 
 
 def read_all(call: Call) -> Response:
-    return json_response(_serialized(call, call.fake.config_keys()))
+    items = _serialized(call)
+    if call.fake.level >= V3:
+        items = [item | {"isPublic": item["key"] in PUBLIC} for item in items]
+    return json_response(items)
+
+
+def _parse_write(call: Call, body: JsonFields, errors: FieldErrors) -> dict[str, str]:
+    values = {stored: body.text(name) for name, stored in _names(call.fake.level).items()}
+    for name in REQUIRED:
+        if name in values and not values[name]:
+            errors.add(name, "required")
+    return {name: value for name, value in values.items() if value is not None}
 
 
 def replace(call: Call) -> Response:
-    body, errors = as_fields(call.json()), FieldErrors()
-    values = {name: body.text(name) for name in call.fake.config_keys()}
-    for name in REQUIRED:
-        if not values[name]:
-            errors.add(name, "required")
-    errors.raise_if_any()
+    values = parse_update(call, lambda: _values(call), _parse_write)
     if call.fake.ui_config_disabled:
         raise ApiError(403, "ui_config_disabled")
-    call.fake.config |= {name: value for name, value in values.items() if value is not None}
-    return json_response(_serialized(call, call.fake.config_keys()))
+    call.fake.config |= values
+    return read_all(call)
 
 
 def discovery(call: Call) -> Response:

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
+from .access import Principal
 from .model import Store, User
 from .parsing import decoded
 
@@ -32,10 +33,12 @@ class Request:
 
     @property
     def bearer(self) -> str:
-        """The session or token, by whatever scheme or cookie."""
-        _, _, token = self.headers.get("authorization", "").partition(" ")
-        cookies = dict(part.strip().partition("=")[::2] for part in self.headers.get("cookie", "").split(";"))
-        return token or cookies.get("__Host-access_token") or cookies.get("access_token") or ""
+        """The token of the Authorization header, by whatever scheme."""
+        return self.headers.get("authorization", "").partition(" ")[2]
+
+    @property
+    def cookies(self) -> dict[str, str]:
+        return dict(part.strip().partition("=")[::2] for part in self.headers.get("cookie", "").split(";"))
 
 
 @dataclass(frozen=True)
@@ -75,7 +78,11 @@ class Call:
     fake: Fake
     request: Request
     params: Mapping[str, str]
-    user: User | None = None
+    caller: Principal
+
+    @property
+    def user(self) -> User | None:
+        return self.caller.user
 
     @property
     def store(self) -> Store:

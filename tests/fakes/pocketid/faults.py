@@ -14,13 +14,21 @@ from typing import Any, Literal
 
 from .exchange import Request, Response
 from .parsing import ApiError
+from .versions import target_of
 
 Kind = Literal["drop_before", "drop_after", "status", "rate_limit", "delay", "hold", "page", "redirect"]
 
 
+def verb_of(method: str) -> str:
+    """The method, with `UPDATE` for PUT and PATCH, since the choice between those depends on the version."""
+    return "UPDATE" if method in ("PUT", "PATCH") else method
+
+
 @dataclass
 class Fault:
-    """A fault for requests whose decoded path matches the glob `path`.
+    """A fault for requests whose decoded path or target, such as `clients/wiki`, matches the glob `path`.
+
+    The method `UPDATE` stands for PUT and PATCH.
 
     It lets `skip` requests through, then fires `times` times (-1 for always). The kinds are:
 
@@ -53,11 +61,9 @@ class Fault:
             self.loop.call_soon_threadsafe(self.gate.set)
 
     def matches(self, request: Request) -> bool:
-        if (
-            self.times == 0
-            or not fnmatch.fnmatchcase(request.method, self.method)
-            or not fnmatch.fnmatchcase(request.path, self.path)
-        ):
+        methods = {request.method, verb_of(request.method)}
+        paths = {request.path, target_of(request.path)}
+        if self.times == 0 or not fnmatch.filter(methods, self.method) or not fnmatch.filter(paths, self.path):
             return False
         if self.skip:
             self.skip -= 1
@@ -108,7 +114,7 @@ class Faults:
 
 @dataclass(frozen=True)
 class Entry:
-    """One logged request: caller (`static`, `key`, `session` or empty), route and result. Bodies are only hashed."""
+    """One logged request: the caller's kind, the route's target and the result. Bodies are only hashed."""
 
     number: int
     method: str
@@ -117,6 +123,19 @@ class Entry:
     who: str
     status: int
     body: str
+
+    @property
+    def verb(self) -> str:
+        return verb_of(self.method)
+
+    @property
+    def target(self) -> str:
+        return target_of(self.path)
+
+    @property
+    def call(self) -> str:
+        """The request in the same words on every version, such as `UPDATE clients/wiki`."""
+        return f"{self.verb} {self.target}"
 
     @property
     def writes(self) -> bool:
@@ -149,6 +168,9 @@ class Journal:
     def lines(self) -> list[str]:
         """`METHOD path` of every request, for asserting."""
         return [f"{entry.method} {entry.path}" for entry in self.entries]
+
+    def calls(self) -> list[str]:
+        return [entry.call for entry in self.entries]
 
     def __iter__(self) -> Iterator[Entry]:
         return iter(self.entries)

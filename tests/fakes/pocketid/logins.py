@@ -52,14 +52,14 @@ def _request_params(call: Call) -> Mapping[str, str]:
 
 
 def _client(call: Call, id: str) -> Client | None:
-    """Look up a client. A metadata document's client is created on first authorization, if its URL is allowed."""
+    """Look up an enabled client. A metadata document's client is created on first authorization, if its URL is allowed."""
     client = call.store.clients.get(id)
     document = call.fake.documents.get(id)
     if client is None and document is not None and call.fake.config["cimdUrlAllowlist"] != "[]":
         settings = parse_write(call, JsonFields([("name", id[:50])]), FieldErrors())
         client = call.store.clients[id] = Client(id, settings, type="cimd", created=call.now)
         apply_document(client, document)
-    return client
+    return None if client is not None and client.settings["disabled"] else client
 
 
 def _problem(call: Call, client: Client, params: Mapping[str, str]) -> str:
@@ -166,9 +166,22 @@ async def push(call: Call) -> Response:
     return oauth_response(201, {"request_uri": uri, "expires_in": PAR_LIFE})
 
 
+async def authorize_device(call: Call) -> Response:
+    """Start a device flow, which nobody can complete."""
+    try:
+        client = await authenticated(call, form_of(call))
+    except OAuthError as problem:
+        return refuse(problem)
+    if not client.settings["deviceCodeEnabled"]:
+        return refuse(OAuthError(400, "invalid_grant"))
+
+    codes = {"device_code": secrets.token_urlsafe(24), "user_code": secrets.token_hex(4).upper()}
+    return oauth_response(200, codes | {"verification_uri": f"{call.fake.app_url}/device", "expires_in": 900})
+
+
 def preview(call: Call) -> Response:
     """Preview what a client would issue for a user."""
-    client: Client = get_or_404(call.store.clients, call.params["id"], "OIDC client")
+    client: Client = get_or_404(call.store.clients, call.params["id"], call.fake.client_noun)
     user = call.store.users.get(call.params["u"])
     if user is None:
         raise ApiError(404, "user_not_found")

@@ -65,7 +65,7 @@ def _public(url: str) -> bool:
 
 
 def _client(call: Call) -> Client:
-    client: Client = get_or_404(call.store.clients, call.params["id"], "OIDC client")
+    client: Client = get_or_404(call.store.clients, call.params["id"], call.fake.client_noun)
     return client
 
 

@@ -1,6 +1,6 @@
 """The fake's mutable in-memory rows, in creation order.
 
-Only a secret's hash and first four characters are stored. Times are nanoseconds since the Unix epoch.
+Only a secret's hash and its first characters are stored. Times are nanoseconds since the Unix epoch.
 """
 
 from __future__ import annotations
@@ -12,6 +12,27 @@ from datetime import datetime
 from typing import Any
 
 STATIC_OWNER = "00000000-0000-0000-0000-000000000000"
+"""The ID of the static key's user, which only 2.x has."""
+BUILT_IN_API = "00000000-0000-0000-0000-000000000000"
+"""The ID of Pocket-ID's own API, since 3.0."""
+
+ADMIN_ACCESS = "admin-access:write"
+ADMIN_SCOPES = frozenset(
+    f"{noun}:{verb}"
+    for noun in ("users", "groups", "clients", "claim-mapping-policies", "apis", "config")
+    for verb in ("read", "write")
+) | {"users:login-codes", "users:invite", "audit-logs:read", ADMIN_ACCESS}
+ACCOUNT_SCOPES = frozenset(
+    f"account:{name}" for name in ("read", "write", "passkeys", "api-keys", "apps", "audit-logs")
+)
+SESSION_SCOPES = frozenset(f"account:{name}" for name in ("session", "authorize", "passkeys:enroll", "api-keys:create"))
+
+CLIENT_SETTINGS_OF_V3 = {
+    "disabled": False,
+    "deviceCodeEnabled": True,
+    "tokenSigningAlg": "",
+    "claimMappingPolicyId": "",
+}
 
 
 def new_id() -> str:
@@ -40,7 +61,7 @@ class Secret:
 
 @dataclass
 class Client:
-    """An OIDC client; `settings` are the members of the write DTO by their JSON names."""
+    """An OIDC client; `settings` are the members of the write DTO by their JSON names, with `notes` as `description`."""
 
     id: str
     settings: dict[str, Any]
@@ -52,6 +73,9 @@ class Client:
     consents: dict[str, set[str]] = field(default_factory=dict)
     refreshed: int = 0
     created: int = 0
+
+    def __post_init__(self) -> None:
+        self.settings = CLIENT_SETTINGS_OF_V3 | self.settings
 
     @property
     def public(self) -> bool:
@@ -67,6 +91,7 @@ class Group:
     users: set[str] = field(default_factory=set)
     ldap_id: str | None = None
     id: str = field(default_factory=new_id)
+    notes: str = ""
 
 
 @dataclass
@@ -81,6 +106,8 @@ class User:
 
 @dataclass
 class ApiKey:
+    """A user's key. Without `scopes`, as on 2.x, it has all the rights of its owner."""
+
     owner: str
     digest: str
     name: str
@@ -88,6 +115,7 @@ class ApiKey:
     expires: str
     created: int
     id: str = field(default_factory=new_id)
+    scopes: list[str] | None = None
 
 
 @dataclass
@@ -97,6 +125,7 @@ class Permission:
     description: str
     cimd: bool = False
     id: str = field(default_factory=new_id)
+    icon: str = ""
 
 
 @dataclass
@@ -107,6 +136,18 @@ class Api:
     permissions: list[Permission] = field(default_factory=list)
     cimd: bool = False
     id: str = field(default_factory=new_id)
+    signing_alg: str = ""
+    client: str | None = None
+    """The client that may exchange this API's tokens."""
+
+
+def built_in_api() -> Api:
+    """Pocket-ID's own API, without its resource. Its permissions are the scopes, and their IDs never change."""
+    permissions = [
+        Permission(scope, scope, "", id=str(uuid.uuid5(uuid.NAMESPACE_URL, scope)))
+        for scope in sorted(ADMIN_SCOPES | ACCOUNT_SCOPES)
+    ]
+    return Api("Pocket ID", "", 0, permissions, id=BUILT_IN_API, signing_alg="HS256")
 
 
 @dataclass
@@ -138,11 +179,14 @@ class Provider:
     client: str
     created: int
     id: str = field(default_factory=new_id)
+    disabled: bool = False
+    skip_cert_verify: bool = False
+    skip_groups: bool = False
 
 
 @dataclass
 class Store:
-    """All rows. Deletions cascade."""
+    """All rows but the built-in API, whose grants are in `grants`. Deletions cascade."""
 
     clients: dict[str, Client] = field(default_factory=dict)
     groups: dict[str, Group] = field(default_factory=dict)
@@ -152,9 +196,25 @@ class Store:
     grants: dict[tuple[str, str], Grant] = field(default_factory=dict)
     providers: dict[str, Provider] = field(default_factory=dict)
     login_codes: dict[str, tuple[str, int]] = field(default_factory=dict)
+    sessions: dict[str, tuple[str, int]] = field(default_factory=dict)
+    """The user and the end of each 3.x session, by digest."""
+    custom_scopes: dict[str, dict[str, Any]] = field(default_factory=dict)
+    policies: dict[str, dict[str, Any]] = field(default_factory=dict)
+
+    def forget_exchanging_client(self, id: str) -> None:
+        for api in self.apis.values():
+            if api.client == id:
+                api.client = None
+
+    def drop_empty_grants(self) -> None:
+        self.grants = {pair: grant for pair, grant in self.grants.items() if not grant.empty}
+
+    def end_sessions(self, user: str) -> None:
+        self.sessions = {key: session for key, session in self.sessions.items() if session[0] != user}
 
     def delete_client(self, id: str) -> None:
         del self.clients[id]
+        self.forget_exchanging_client(id)
         self.grants = {pair: grant for pair, grant in self.grants.items() if pair[1] != id}
         self.providers = {key: item for key, item in self.providers.items() if item.client != id}
 
@@ -165,6 +225,7 @@ class Store:
 
     def delete_user(self, id: str) -> None:
         del self.users[id]
+        self.end_sessions(id)
         self.keys = {key: item for key, item in self.keys.items() if item.owner != id}
         for group in self.groups.values():
             group.users.discard(id)

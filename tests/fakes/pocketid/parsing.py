@@ -167,6 +167,11 @@ def check_length(errors: FieldErrors, field: str, text: str, bounds: tuple[int, 
         errors.add(field, "too_long")
 
 
+def check_signing_alg(errors: FieldErrors, field: str, text: str) -> None:
+    if text not in ("", "RS256", "PS256", "ES256", "ES384", "ML-DSA-65", "ML-DSA-87"):
+        errors.add(field, "oneof")
+
+
 def get_or_404(table: Mapping[str, Any], key: str, resource: str) -> Any:
     """A row, or 404."""
     if key not in table:

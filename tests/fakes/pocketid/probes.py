@@ -17,6 +17,8 @@ from urllib.parse import parse_qs, quote_plus, urlencode, urlsplit
 
 import aiohttp
 
+from .versions import NEWEST, V3, Level, admin_path, level_of
+
 SCOPES = "openid profile email groups"
 
 
@@ -39,18 +41,21 @@ class Browser:
     http: aiohttp.ClientSession
     url: str
     session: str
+    cookie: str
+
+    @property
+    def headers(self) -> dict[str, str]:
+        return {"Cookie": f"{self.cookie}={self.session}"}
 
     async def get(self, path: str) -> str:
         """Return the redirect target, or "" if there is no redirect."""
-        headers = {"Authorization": f"Bearer {self.session}"}
-        async with self.http.get(self.url + path, headers=headers, allow_redirects=False) as response:
+        async with self.http.get(self.url + path, headers=self.headers, allow_redirects=False) as response:
             return response.headers.get("Location", "")
 
     async def agree(self, interaction: str) -> str:
         """Give consent and return the next path."""
-        headers = {"Authorization": f"Bearer {self.session}"}
         path = f"{self.url}/api/oidc/interactions/{interaction}/complete"
-        async with self.http.post(path, headers=headers, json={"step": "consent"}) as response:
+        async with self.http.post(path, headers=self.headers, json={"step": "consent"}) as response:
             return str((await response.json())["redirectUrl"])
 
 
@@ -75,16 +80,25 @@ async def machine_token(http: aiohttp.ClientSession, url: str, client: str, secr
     return await request_token(http, url, {"grant_type": "client_credentials", **form}, (client, secret))
 
 
+async def level_at(http: aiohttp.ClientSession, url: str, api_key: str) -> Level:
+    """Ask the server for its version. A build that is no release counts as the newest."""
+    async with http.get(f"{url}/api/version/current", headers={"X-API-Key": api_key}) as response:
+        return level_of((await response.json())["currentVersion"]) or NEWEST
+
+
 async def log_in(http: aiohttp.ClientSession, url: str, api_key: str, user: str) -> Browser:
     """Log a user (by id) in with a login code."""
-    headers = {"X-API-Key": api_key}
-    async with http.post(
-        f"{url}/api/users/{user}/one-time-access-token", headers=headers, json={"ttl": "60m"}
-    ) as response:
+    level = await level_at(http, url, api_key)
+    path = admin_path(level, f"users/{user}/one-time-access-token")
+    async with http.post(url + path, headers={"X-API-Key": api_key}, json={"ttl": "60m"}) as response:
         code = (await response.json())["token"]
-    async with http.post(f"{url}/api/one-time-access-token/{code}") as response:
-        cookie = response.cookies.get("access_token") or response.cookies["__Host-access_token"]
-        return Browser(http, url, cookie.value)
+
+    exchange = f"{url}/api/one-time-access-token"
+    async with (
+        http.post(exchange, json={"token": code}) if level >= V3 else http.post(f"{exchange}/{code}") as response
+    ):
+        [cookie] = [item for name, item in response.cookies.items() if name.endswith(("access_token", "session_token"))]
+        return Browser(http, url, cookie.value, cookie.key)
 
 
 async def authorize(browser: Browser, client: str, redirect: str, secret: str = "", **params: str) -> Mapping[str, str]:

@@ -1,6 +1,6 @@
 """Handlers for client secrets, at most twenty per client.
 
-Only a hash and four characters are stored, so the value appears only in the response that creates it.
+Only a hash and the first characters are stored, so the value appears only in the response that creates it.
 """
 
 from __future__ import annotations
@@ -11,17 +11,20 @@ import string
 from datetime import datetime
 from typing import Any
 
+from .access import guard_clients
 from .exchange import NO_CONTENT, Call, Response, json_response
 from .model import Client, Secret, digest
 from .parsing import as_fields, get_or_404, missing, refused, unreadable
 
 CAP = 20
+MARK = "pid_cs_"
+"""How a generated secret begins since 3.3."""
 ALPHABET = string.ascii_letters + string.digits
 _RFC3339 = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)")
 
 
 def _client(call: Call) -> Client:
-    client: Client = get_or_404(call.store.clients, call.params["id"], "OIDC client")
+    client: Client = get_or_404(call.store.clients, call.params["id"], call.fake.client_noun)
     return client
 
 
@@ -38,6 +41,7 @@ def create(call: Call) -> Response:
     if value is not None and len(value) < 16:
         raise refused(("secret", "too_short"))
     client = _client(call)
+    guard_clients(call, [client.id])
     if client.public or client.type == "cimd" or len(client.secrets) >= CAP:
         raise refused()
     if moment is not None and moment * 1e9 <= call.now:
@@ -57,20 +61,23 @@ def _moment(text: str) -> float:
 def add_secret(call: Call, client: Client, value: str | None, expires: str | None) -> dict[str, Any]:
     """Add a secret and return the only response that reveals it."""
     value = value or generated(call)
-    secret = Secret(digest(value), value[:4], call.now, expires)
+    marked = call.fake.level >= (3, 3) and value.startswith(MARK)
+    secret = Secret(digest(value), value[: 4 + len(MARK) * marked], call.now, expires)
     client.secrets.append(secret)
     call.fake.issued_secrets.setdefault(client.id, []).append(value)
     return call.fake.serialize.secret(secret) | {"secret": value}
 
 
 def generated(call: Call) -> str:
-    """32 letters and digits; a test may force how the next ones begin."""
+    """32 letters and digits after the mark; a test may force how the next ones begin."""
     forced = call.fake.forced_prefixes.popleft() if call.fake.forced_prefixes else ""
-    return forced + "".join(secrets.choice(ALPHABET) for _ in range(32 - len(forced)))
+    mark = MARK if call.fake.level >= (3, 3) else ""
+    return mark + forced + "".join(secrets.choice(ALPHABET) for _ in range(32 - len(forced)))
 
 
 def delete(call: Call) -> Response:
     client = _client(call)
+    guard_clients(call, [client.id])
     kept = [item for item in client.secrets if item.id != call.params["sid"]]
     if len(kept) == len(client.secrets):
         raise missing("Client secret")

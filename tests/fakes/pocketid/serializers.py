@@ -6,8 +6,10 @@ import random
 from collections.abc import Iterable
 from typing import Any
 
+from .access import scopes_of
 from .clock import Clock
-from .model import Api, Client, Grant, Group, Permission, Provider, Secret, Store, User
+from .model import CLIENT_SETTINGS_OF_V3, Api, ApiKey, Client, Grant, Group, Permission, Provider, Secret, Store, User
+from .versions import V3, Level
 
 WRITE = (
     "callbackURLs",
@@ -22,7 +24,7 @@ WRITE = (
 class Serializer:
     """Serializers for responses. `level` is the numeric server version; newer versions return more fields."""
 
-    def __init__(self, store: Store, clock: Clock, level: tuple[int, int], seed: int = 0) -> None:
+    def __init__(self, store: Store, clock: Clock, level: Level, seed: int = 0) -> None:
         self.store, self.clock, self.level = store, clock, level
         self._random = random.Random(seed)
 
@@ -36,10 +38,11 @@ class Serializer:
     def meta(self, client: Client) -> dict[str, Any]:
         """A client's public metadata."""
         settings = client.settings
+        description = {} if self.level >= V3 else {"description": settings["description"]}
         return {
             "id": client.id,
             "name": settings["name"],
-            "description": settings["description"],
+            **description,
             "hasLogo": "light" in client.logos,
             "hasDarkLogo": "dark" in client.logos,
             "launchURL": settings["launchURL"],
@@ -52,6 +55,8 @@ class Serializer:
         whole = self.meta(client) | {name: settings[name] for name in WRITE}
         if self.level >= (2, 17):
             whole["backchannelLogoutURL"] = settings["backchannelLogoutURL"]
+        if self.level >= V3:
+            whole |= {"notes": settings["description"]} | {name: settings[name] for name in CLIENT_SETTINGS_OF_V3}
         identities = [self._identity(item) for item in settings["federatedIdentities"]]
         credentials = ({"federatedIdentities": identities} if identities else {}) | {"secrets": self.secrets(client)}
         whole |= {"credentials": credentials, "isGroupRestricted": settings["isGroupRestricted"]}
@@ -72,6 +77,8 @@ class Serializer:
         return self._client(client)
 
     def client_of_list(self, client: Client) -> dict[str, Any]:
+        if self.level >= (2, 15):
+            return self.client(client)
         return self._client(client) | {"allowedUserGroupsCount": len(client.groups)}
 
     def _identity(self, item: dict[str, Any]) -> dict[str, Any]:
@@ -110,9 +117,12 @@ class Serializer:
         users = [self.user(self.store.users[id], groups=False) for id in self.shuffled(group.users)]
         clients = [self.meta(client) for client in self.store.clients.values() if group.id in client.groups]
         created = self.clock.fresh(group.created) if fresh else self.clock.stored(group.created)
+        rest = (
+            {"notes": group.notes, "allowedClients": clients} if self.level >= V3 else {"allowedOidcClients": clients}
+        )
         return {
             "id": group.id, "friendlyName": group.friendly, "name": group.name, "customClaims": claims(group.claims),
-            "ldapId": group.ldap_id, "createdAt": created, "users": users, "allowedOidcClients": clients,
+            "ldapId": group.ldap_id, "createdAt": created, "users": users, **rest,
         }  # fmt: skip
 
     def user(self, user: User, groups: bool = True, moment: str = "") -> dict[str, Any]:
@@ -128,19 +138,38 @@ class Serializer:
                 "ldapId": user.ldap_id,
                 "disabled": settings["disabled"],
             }
+            | ({"emailUnconfirmed": False} if self.level >= (3, 4) else {})
         )
+
+    def key(self, key: ApiKey) -> dict[str, Any]:
+        whole = {
+            "id": key.id, "name": key.name, "description": key.description, "expiresAt": key.expires,
+            "lastUsedAt": None, "createdAt": self.clock.fresh(key.created), "expirationEmailSent": False,
+        }  # fmt: skip
+        if self.level < V3:
+            return whole
+        scopes = sorted(scopes_of(self.store.users[key.owner], "key")) if key.scopes is None else key.scopes
+        return whole | {"scopes": scopes, "previousKeyExpiresAt": None}
 
     # --- APIs and SCIM
 
     def api(self, api: Api, fresh: bool = False) -> dict[str, Any]:
         created = self.clock.fresh(api.created) if fresh else self.clock.stored(api.created)
-        return {
+        permissions = sorted(api.permissions, key=lambda item: item.key) if self.level >= V3 else api.permissions
+        whole = {
             "id": api.id, "name": api.name, "resource": api.resource, "createdAt": created,
-            "permissions": [self._permission(item) for item in api.permissions], "allowCimdClients": api.cimd,
+            "permissions": [self._permission(item) for item in permissions], "allowCimdClients": api.cimd,
         }  # fmt: skip
+        if self.level >= V3:
+            whole["accessTokenSigningAlg"] = api.signing_alg
+        if self.level >= (3, 6):
+            whole["clientId"] = api.client
+        return whole
 
     def _permission(self, item: Permission) -> dict[str, Any]:
         fields = {"description": item.description} if item.description else {}
+        if self.level >= V3:
+            fields["icon"] = item.icon
         return {"id": item.id, "key": item.key, "name": item.name} | fields | {"allowedForCimdClients": item.cimd}
 
     def access(self, grant: Grant) -> dict[str, Any]:
@@ -157,15 +186,19 @@ class Serializer:
         return {"cimdGrantedAccess": given, "cimdGrantedPermissionIds": ids}
 
     def provider(self, provider: Provider, fresh: bool = False) -> dict[str, Any]:
-        shell = {
-            "id": "", "name": "", "description": "", "hasLogo": False, "hasDarkLogo": False, "launchURL": None,
-            "requiresReauthentication": False, "clientType": "",
-        }  # fmt: skip
         created = self.clock.fresh(provider.created) if fresh else self.clock.stored(provider.created)
-        return {
-            "id": provider.id, "endpoint": provider.endpoint, "token": provider.token, "lastSyncedAt": None,
-            "oidcClient": shell, "createdAt": created,
-        }  # fmt: skip
+        whole = {"id": provider.id, "endpoint": provider.endpoint, "lastSyncedAt": None, "createdAt": created}
+        if self.level < V3:
+            shell = {
+                "id": "", "name": "", "description": "", "hasLogo": False, "hasDarkLogo": False, "launchURL": None,
+                "requiresReauthentication": False, "clientType": "",
+            }  # fmt: skip
+            return whole | {"token": provider.token, "oidcClient": shell}
+
+        flags = {"disabled": provider.disabled, "skipCertVerify": provider.skip_cert_verify}
+        if self.level >= (3, 2):
+            flags["skipGroups"] = provider.skip_groups
+        return whole | {"hasToken": bool(provider.token)} | flags
 
 
 def claims(pairs: Iterable[tuple[str, str]]) -> list[dict[str, str]]:

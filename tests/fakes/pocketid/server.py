@@ -9,91 +9,102 @@ import threading
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from email.utils import formatdate
+from http.client import responses
+from typing import Any
 from urllib.parse import parse_qsl, unquote
 
 from aiohttp import web
 
+from .access import Principal, admit_role, admit_scopes, identify
 from .clock import SECOND
 from .control import PREFIX, handle_control
 from .exchange import Call, Request, Response, json_response
 from .fake import Fake
 from .faults import Fault
-from .model import User, new_id
+from .model import new_id
 from .parsing import ApiError
-from .routes import Access, Route, route_of
+from .routes import Route, route_of
+from .versions import V3, target_of
 
 NO_ROUTE = Response(404, b"404 page not found", {"Content-Type": "text/plain"})
+NO_API_ROUTE = json_response({"error": "API endpoint not found"}, 404)
 
 
 async def handle_request(fake: Fake, request: Request) -> tuple[Response, Fault | None]:
     """Handle one request and return the response with any injected fault."""
     if request.path.startswith(PREFIX):
         return handle_control(fake, request), None
+
     fault = fake.faults.match(request)
-    user, how = fake.identify(request)
-    route = route_of(request.method, request.path)
-    number = new_id()
+    caller = identify(fake, request)
+    route = route_of(fake.level, request.method, request.path)
     if fault is not None and fault.kind == "drop_before":
         response = NO_ROUTE
     else:
-        response = await _guarded(fake, request, route, (user, how, fault), number)
-    fake.journal.note(request, route[0].template if route else "", how, response.status)
+        response = await _guarded(fake, request, route, caller, fault)
+
+    fake.journal.note(request, target_of(route[0].template) if route else "", caller.kind, response.status)
     return response, fault
 
 
 async def _guarded(
-    fake: Fake,
-    request: Request,
-    route: tuple[Route, dict[str, str]] | None,
-    facts: tuple[User | None, str, Fault | None],
-    number: str,
+    fake: Fake, request: Request, route: tuple[Route, dict[str, str]] | None, caller: Principal, fault: Fault | None
 ) -> Response:
-    user, how, fault = facts
     try:
         if fault is not None and (instead := await fault.before()) is not None:
             return instead
         if not fake.limiter.request():
             raise ApiError(429, "rate_limited")
         if route is None:
-            return _no_route(request)
-        _admit(route[0], user, how)
-        response = route[0].handler(Call(fake, request, route[1], user))
+            return _no_route(fake, request)
+
+        if fake.level >= V3:
+            admit_scopes(caller, route[0].scopes)
+        else:
+            admit_role(caller, route[0].access)
+
+        response = route[0].handler(Call(fake, request, route[1], caller))
         response = await response if inspect.isawaitable(response) else response
         if fault is not None and fault.kind == "status":
             raise ApiError(fault.status, fault.code)
         return response
     except ApiError as problem:
-        return _envelope(problem, number, fault)
+        return _error_response(fake, problem, fault)
 
 
-def _admit(route: Route, user: User | None, how: str) -> None:
-    if route.access is Access.ANYBODY:
-        return
-    if user is None:
-        raise ApiError(401, "not_signed_in")
-    if user.settings["disabled"]:
-        raise ApiError(403, "user_disabled")
-    if route.access is Access.SESSION and how != "session":
-        raise ApiError(403, "api_key_auth_not_allowed")
-    if route.access is Access.ADMIN and not user.settings["isAdmin"]:
-        raise ApiError(403, "forbidden")
-
-
-def _envelope(problem: ApiError, number: str, fault: Fault | None) -> Response:
-    body = {"error": problem.text, "code": problem.code} | ({"details": problem.details} if problem.details else {})
+def _error_response(fake: Fake, problem: ApiError, fault: Fault | None) -> Response:
+    number = new_id()
+    body = _problem_details(problem) if fake.level >= V3 else _envelope(problem)
     response = json_response(body | {"request_id": number}, problem.status)
-    wait = {"Retry-After": fault.retry_after if fault else "10"} if problem.status == 429 else {}
-    return Response(problem.status, response.body, {**response.headers, "X-Request-ID": number, **wait})
+
+    headers = {**response.headers, "X-Request-ID": number}
+    if fake.level >= V3:
+        headers["Content-Type"] = "application/problem+json"
+    if problem.status == 429:
+        headers["Retry-After"] = fault.retry_after if fault else "10"
+    return Response(problem.status, response.body, headers)
 
 
-def _no_route(request: Request) -> Response:
-    """Redirect a trailing slash and return 404 otherwise, like a build without the web UI."""
+def _envelope(problem: ApiError) -> dict[str, Any]:
+    return {"error": problem.text, "code": problem.code} | ({"details": problem.details} if problem.details else {})
+
+
+def _problem_details(problem: ApiError) -> dict[str, Any]:
+    details = dict(problem.details)
+    optional = {"errors": details.pop("fields", None), "details": details}
+    title = responses.get(problem.status, "")
+    body = {"title": title, "status": problem.status, "detail": problem.text, "code": problem.code}
+    return body | {name: value for name, value in optional.items() if value}
+
+
+def _no_route(fake: Fake, request: Request) -> Response:
+    """Redirect a trailing slash, and return 404 otherwise. The web UI answers for the API's paths in JSON."""
     bare = request.path.rstrip("/")
-    if bare != request.path and bare and route_of(request.method, bare):
+    if bare != request.path and bare and route_of(fake.level, request.method, bare):
         page = f'<a href="{bare}">Moved Permanently</a>.\n\n'.encode()
         kind = {"Location": bare, "Content-Type": "text/html; charset=utf-8"}
         return Response(301 if request.method == "GET" else 307, page, kind)
-    return NO_ROUTE
+    return NO_API_ROUTE if fake.web_ui and request.path.startswith("/api/") else NO_ROUTE
 
 
 async def _serve(fake: Fake, raw: web.BaseRequest) -> web.StreamResponse:

@@ -17,8 +17,9 @@ from .clock import SECOND
 from .exchange import API_HEADERS, Call, Response
 from .federated import JWT_BEARER, verify_assertion
 from .jose import InvalidToken, claims_of, verify
-from .model import Client, Grant, User, digest, new_id
+from .model import Client, Grant, Group, User, digest, new_id
 from .urls import BAD_PERCENT
+from .versions import V3
 
 IDENTITY_SCOPES = ("openid", "profile", "email", "groups", "offline_access")
 REFRESH_LIFE = 43200 * 60
@@ -98,7 +99,7 @@ async def authenticated(call: Call, form: Mapping[str, str]) -> Client:
     if form.get("client_assertion_type") == JWT_BEARER:
         return await _by_assertion(call, form)
     client = call.store.clients.get(id)
-    if client is None:
+    if client is None or client.settings["disabled"]:
         raise OAuthError(401, "invalid_client")
     if client.public:
         return client
@@ -115,7 +116,7 @@ async def _by_assertion(call: Call, form: Mapping[str, str]) -> Client:
     except InvalidToken:
         raise OAuthError(401, "invalid_client") from None
     client = call.store.clients.get(form.get("client_id") or str(named.get("sub", "")))
-    if client is None or not named.get("iss"):
+    if client is None or client.settings["disabled"] or not named.get("iss"):
         raise OAuthError(401, "invalid_client")
     if client.public:
         return client
@@ -160,7 +161,7 @@ def _client_credentials(call: Call, client: Client, form: Mapping[str, str]) -> 
 
 def _granted_permissions(call: Call, client: Client, resource: str) -> tuple[str, set[str]]:
     """Return the audience and the client's own permissions on it."""
-    api = next((item for item in call.store.apis.values() if item.resource == resource.rstrip("/")), None)
+    api = next((item for item in call.fake.apis.values() if item.resource == resource.rstrip("/")), None)
     if api is None:
         raise OAuthError(400, "invalid_target")
     grant = call.store.grants.get((api.id, client.id), Grant())
@@ -250,8 +251,7 @@ def user_claims(call: Call, user: User, scopes: tuple[str, ...]) -> dict[str, An
     settings, groups = user.settings, call.store.groups_of(user.id)
     fields: dict[str, Any] = {"sub": user.id}
     if "profile" in scopes:
-        for group in groups:
-            fields |= dict(group.claims)
+        fields |= _group_claims(call, groups)
         fields |= dict(user.claims) | {
             "given_name": settings["firstName"], "family_name": settings["lastName"],
             "name": f"{settings['firstName']} {settings['lastName']}".strip(), "display_name": settings["displayName"],
@@ -263,6 +263,14 @@ def user_claims(call: Call, user: User, scopes: tuple[str, ...]) -> dict[str, An
     if "groups" in scopes or "profile" in scopes:
         fields["groups"] = call.fake.serialize.shuffled(sorted(group.name for group in groups))
     return fields
+
+
+def _group_claims(call: Call, groups: list[Group]) -> dict[str, Any]:
+    """Where groups set one key differently, 2.x takes one value and 3.x lists them all."""
+    values: dict[str, list[str]] = {}
+    for key, value in dict.fromkeys(pair for group in groups for pair in group.claims):
+        values.setdefault(key, []).append(value)
+    return {key: found if call.fake.level >= V3 and len(found) > 1 else found[-1] for key, found in values.items()}
 
 
 # --- user info and introspection

@@ -40,7 +40,9 @@ FAKES: dict[str, Callable[[], Fake]] = {
 
 def _fake(**options: Any) -> Fake:
     """Build a fake like the recorded server: 2.14 features, and "unknown" as its version."""
-    return Fake("unknown", level=(2, 14), **options)
+    fake = Fake("unknown", level=(2, 14), **options)
+    fake.web_ui = False
+    return fake
 
 
 def fact(file: str, *numbers: int) -> Callable[[Script], Script]:

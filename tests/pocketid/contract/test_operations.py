@@ -65,7 +65,8 @@ async def test_groups_are_set_and_read_back(pocketid: PocketID) -> None:
     await pocketid.update_oidc_client_allowed_groups("app", [group.id for group in groups] + ["nope"])
     assert (await pocketid.get_oidc_client(client.id)).group_ids == {group.id for group in groups}
     listed = (await pocketid.list_oidc_clients())[0]
-    assert (listed.groups, listed.group_count) == (None, 2)
+    assert listed.group_count == 2
+    assert listed.groups is None or {group.name for group in listed.groups} == {"aa", "bb"}
     await pocketid.update_oidc_client_allowed_groups("app", [])
     assert (await pocketid.get_oidc_client(client.id)).group_ids == frozenset()
 

@@ -161,9 +161,7 @@ async def test_journal_identifies_writes_and_stores_no_body(
     secret = await _app(pocketid)
     await pocketid.list_oidc_clients()
     await machine_token(http, pocketid.url, "app", secret)
-    assert [(entry.method, entry.route, entry.status) for entry in fake.journal.writes()] == [
-        ("POST", "/api/oidc/clients", 201)
-    ]
+    assert [(entry.method, entry.route, entry.status) for entry in fake.journal.writes()] == [("POST", "clients", 201)]
     assert secret not in repr(list(fake.journal))
 
 

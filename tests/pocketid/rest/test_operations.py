@@ -5,6 +5,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 from tests.fakes.pocketid import Fake
+from tests.fakes.pocketid.model import CLIENT_SETTINGS_OF_V3
 from tests.pocketid.contract.clients import WHOLE
 
 from moorage.core.secret import SecretText
@@ -83,7 +84,7 @@ async def test_body_covers_every_writable_field(fake: Fake, pocketid: PocketID) 
     fake.upgrade("2.17.0")
     created = await pocketid.create_oidc_client(WHOLE)
     kept = {name for name in fake.store.clients["whole"].settings if name != "federatedIdentities"} | {"credentials"}
-    assert set(created.client.body()) == kept
+    assert set(created.client.body()) == kept - set(CLIENT_SETTINGS_OF_V3)
     assert created.client.body().keys() == WHOLE.keys() - {"id"}
 
 
@@ -137,7 +138,7 @@ async def test_an_id_cannot_climb_to_another_path(fake: Fake, pocketid: PocketID
     for id in ("../users", "a/b", "x?y=1", "x#y", "%2e%2e", "a b"):
         with pytest.raises((NotFound, InvalidResponse)):
             await pocketid.delete_oidc_client(id)
-    assert {entry.route for entry in fake.journal} <= {"/api/oidc/clients/{id}"}
+    assert {entry.route for entry in fake.journal} <= {"clients/{id}"}
 
 
 async def test_failed_group_write_is_retried(fake: Fake, pocketid: PocketID) -> None:
