@@ -187,9 +187,9 @@ spec:
                 enum:
                 - Delete
                 - Retain
-                description: 'What happens to the object in Pocket-ID when this resource is deleted: Delete deletes it, Retain
-                  leaves it there.'
-                default: Delete
+                description: What happens to the group when this resource is deleted. Delete deletes it, and Retain leaves
+                  it as it is. If omitted, it is deleted if Moorage created it. An adopted one only loses what this resource
+                  added.
             default: {}
           status:
             type: object
@@ -367,6 +367,18 @@ spec:
                 required:
                 - namespace
                 - name
+              createdID:
+                type: string
+                description: ID of the object that Moorage created for this resource. Any other is adopted.
+              adoptedWith:
+                type: array
+                items:
+                  type: string
+                description: The claims or access that the object had when it was adopted. A release keeps them.
+                x-kubernetes-list-type: atomic
+              explicitDeletionPolicy:
+                type: boolean
+                description: Whether spec.deletionPolicy is known to be written. Up to release 0.9, it defaulted to Delete.
               awaitedID:
                 type: string
                 description: ID of the group that this resource takes over when its current owner is deleted.

@@ -7,7 +7,7 @@ from moorage.app.offline.lint import lint_files
 
 DEPLOYED = {"encryptionKey": {"generate": True}, "allowedNamespaces": []}
 SMTP = {"host": "mail.example.org", "from": "id@example.org"}
-API = {"resource": "https://orders.example.org"}
+API = {"resource": "https://orders.example.org", "deletionPolicy": "Retain"}
 
 
 @pytest.mark.parametrize(
@@ -18,6 +18,7 @@ API = {"resource": "https://orders.example.org"}
         ("Instance", DEPLOYED | {"smtp": SMTP | {"tls": "starttls"}}, {}),
         ("API", API, {"spec.allowedNamespaces": 'allowedNamespaces: ["*"]'}),
         ("API", API | {"allowedNamespaces": ["*"]}, {}),
+        ("UserGroup", {}, {"metadata.annotations": 'pocketid.internal/delete-from-pocket-id: "true"'}),
         ("User", {}, {"spec.deletionPolicy": "deletionPolicy: Orphan"}),
         ("User", {"deletionPolicy": "Orphan"}, {}),
         ("User", {"deletionPolicy": "Delete"}, {}),

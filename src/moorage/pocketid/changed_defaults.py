@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from moorage.core.changed_defaults import ChangedDefault
 from moorage.core.meta import JsonObject
 
-from .types.user import DELETE
+from .types.references import DELETE
 
 
 def of_resource(obj: JsonObject) -> Iterator[ChangedDefault]:
@@ -24,3 +24,11 @@ def of_resource(obj: JsonObject) -> Iterator[ChangedDefault]:
     if obj["kind"] == "PocketIDUser" and spec.get("deletionPolicy", "Retain") == "Retain" and not is_deleted:
         effect = "deleting the resource now disables the user, if Moorage created them"
         yield ChangedDefault("spec.deletionPolicy", effect, "deletionPolicy: Orphan")
+
+    if (
+        obj["kind"] in ("PocketIDUserGroup", "PocketIDAPI")
+        and spec.get("deletionPolicy") != "Retain"
+        and not is_deleted
+    ):
+        effect = "deleting an existing resource keeps its object in Pocket-ID, which may have been adopted"
+        yield ChangedDefault("metadata.annotations", effect, f'{DELETE}: "true"', "0.9")

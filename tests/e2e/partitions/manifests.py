@@ -74,7 +74,8 @@ class Namespace:
         if resource.kind == USER:
             return {"admin": "admin" in rights, "disabled": "enabled" not in rights, "deletionPolicy": "Delete"}
         if resource.kind == GROUP:
-            return {"users": {"userRefs": [{"name": name} for name in MEMBERS if name in rights]}}
+            users = {"userRefs": [{"name": name} for name in MEMBERS if name in rights]}
+            return {"users": users, "deletionPolicy": "Delete"}  # a group whose creation was unanswered is adopted
         return {"callbackUrls": ["https://127.0.0.1/callback"], "logo": {"autoGenerate": False}}
 
     def _backend_spec(self, domain, rights):

@@ -136,7 +136,8 @@ def test_everybody_keeps_their_access(site, writes_lines):
     assert before == {"orders", "ada at wiki", "ada at open", "bob at open", "founder at open"}
 
     findings = json.loads(site.machine.run("lint", "--upgrade", "site.yaml", "-o", "json"))["findings"]
-    assert {(item["name"], item["path"]) for item in findings if item["rule"] == "Upgrade"} == LINES.keys()
+    listed = {(item["name"], item["path"]) for item in findings if item["rule"] == "Upgrade"}
+    assert listed == {*LINES, ("staff", "metadata.annotations"), ("orders", "metadata.annotations")}
 
     site.machine.stop()
     site.machine.start()

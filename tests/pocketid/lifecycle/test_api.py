@@ -65,6 +65,8 @@ async def test_api_is_created_with_permissions_and_cimd_access(env: Harness) -> 
         "instance": {"namespace": NAMESPACE, "name": "main", "url": env.url},
         "inheritedNamespaces": [],
         "apiID": api.id,
+        "createdID": api.id,
+        "explicitDeletionPolicy": True,
         "name": NAME,
         "resource": AUDIENCE,
         "cimdAccess": True,

@@ -57,7 +57,7 @@ async def test_group_is_created_with_claims_and_members(env: Harness) -> None:
     assert status == {
         "observedGeneration": 1, "instance": instance, "groupID": group.id, "name": NAME, "friendlyName": "The admins",
         "totalUserCount": 2, "managedUserIDs": sorted([ada, bob]), "customClaims": [{"key": "role", "value": "root"}],
-        "managedClaimKeys": ["role"],
+        "managedClaimKeys": ["role"], "createdID": group.id, "explicitDeletionPolicy": True,
     }  # fmt: skip
     assert [event.reason for event in events] == ["GroupCreated", "GroupUpdated", "GroupUpdated"]
 

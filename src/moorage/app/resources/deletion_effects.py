@@ -23,7 +23,7 @@ from moorage.kube.resources import (
     SERVICES,
     STATEFUL_SETS,
 )
-from moorage.pocketid.types.references import MANAGED_BY, OPERATOR
+from moorage.pocketid.types.references import DELETE, MANAGED_BY, OPERATOR
 
 _BY_POLICY: Final = {
     "PocketIDOIDCClient": "the client and its secrets in Pocket-ID",
@@ -74,7 +74,15 @@ def declared_effects(manifest: JsonObject) -> list[str]:
 def _of_spec(obj: JsonObject) -> Iterator[str]:
     kind = obj["kind"]
     verb = "deletes" if text_at(obj, "spec", "deletionPolicy") == "Delete" else "keeps"
-    if kind == "PocketIDUser" and (text_at(obj, "spec", "deletionPolicy") or "Retain") == "Retain":
+    if (
+        kind in _BY_POLICY
+        and kind != "PocketIDOIDCClient"
+        and text_at(obj, "metadata", "annotations", DELETE) == "true"
+    ):
+        yield f"deletes {_BY_POLICY[kind]}"
+    elif kind in ("PocketIDUserGroup", "PocketIDAPI") and _depends_on_origin(obj):
+        yield f"deletes {_BY_POLICY[kind]} if Moorage is known to have created it, and otherwise only what it added"
+    elif kind == "PocketIDUser" and (text_at(obj, "spec", "deletionPolicy") or "Retain") == "Retain":
         yield "keeps the user and their passkeys in Pocket-ID, and disables the user unless they were adopted"
     elif kind in _BY_POLICY:
         yield f"{verb} {_BY_POLICY[kind]}"
@@ -90,6 +98,12 @@ def _of_spec(obj: JsonObject) -> Iterator[str]:
         yield deletion_effect(obj)
     elif kind == "CinderBackend" and value_at(obj, *_VOLUME_COUNT) != 0:
         yield "keeps its volumes, and waits until none is left, unless it is forced or its Cinder is deleted too"
+
+
+def _depends_on_origin(obj: JsonObject) -> bool:
+    is_stored_default = value_at(obj, "status", "explicitDeletionPolicy") is False
+    policy = text_at(obj, "spec", "deletionPolicy")
+    return not policy or (policy == "Delete" and is_stored_default)
 
 
 def volume_count(backend: JsonObject) -> str:

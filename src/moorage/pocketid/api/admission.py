@@ -7,7 +7,16 @@ from typing import Final
 from moorage.core.invisible import has_invisible
 from moorage.core.meta import JsonObject
 from moorage.pocketid.types.api import KIND, PocketIDAPI
-from moorage.pocketid.validation import Check, admission, limit, one_line, same_instance_siblings, selector
+from moorage.pocketid.types.references import DELETE
+from moorage.pocketid.validation import (
+    Check,
+    admission,
+    boolean_annotations,
+    limit,
+    one_line,
+    same_instance_siblings,
+    selector,
+)
 from moorage.schema.fielderror import duplicate, invalid
 from moorage.schema.review import Finding, Review
 
@@ -74,5 +83,11 @@ def conflict_keys(obj: JsonObject) -> Iterator[str]:
     yield normalized(obj["spec"]["resource"])
 
 
-CHECKS: Final[tuple[Check[PocketIDAPI], ...]] = (audience, server_limits, selector, siblings)
+CHECKS: Final[tuple[Check[PocketIDAPI], ...]] = (
+    audience,
+    server_limits,
+    boolean_annotations(DELETE),
+    selector,
+    siblings,
+)
 ADMISSION: Final = admission(KIND, CHECKS, conflict_keys)

@@ -4,6 +4,7 @@ This controller owns the permissions; the client controller grants them. Untrust
 because they could then remove permissions that others use, open it to metadata-document clients or delete it.
 """
 
+from collections.abc import Iterator
 from dataclasses import replace
 from operator import attrgetter
 from typing import Final
@@ -12,6 +13,7 @@ from moorage.core.outcome import Outcome
 from moorage.pocketid.lifecycle.deletion import (
     before_deletion,
     delete_external,
+    release,
 )
 from moorage.pocketid.lifecycle.rules import (
     PRECONDITIONS,
@@ -20,11 +22,11 @@ from moorage.pocketid.lifecycle.rules import (
     authorized,
     first_untried_plan,
     record_binding,
-    record_ownership,
+    record_origin,
     sync_finalizer,
     within_limits,
 )
-from moorage.pocketid.rest.models import Permission
+from moorage.pocketid.rest.models import Api, Permission
 from moorage.pocketid.tenancy.authorization import OwnershipProof, initial_name
 from moorage.pocketid.types.api import CLIENT_FINALIZER
 from moorage.runtime.spec import Finalized
@@ -69,16 +71,27 @@ def cimd_access_is_current(state: ApiState) -> Decision[Plan]:
     desired = state.resource.spec.cimd_access
     if api is None or desired is None or _comparable(api.permissions) != state.permissions:
         return None
-    opened = tuple(sorted(item.key for item in api.permissions if item.allowed_for_cimd))
-    if (api.allow_cimd, opened) == (desired, state.open_keys):
+    if (api.allow_cimd, _opened_keys(api)) == (desired, state.open_keys):
         return None
     return SetCimdAccess(api.id, desired, state.open_keys)
+
+
+def _opened_keys(api: Api) -> tuple[str, ...]:
+    return tuple(sorted(item.key for item in api.permissions if item.allowed_for_cimd))
 
 
 def _comparable(permissions: tuple[Permission, ...]) -> tuple[Permission, ...]:
     return tuple(
         sorted((replace(item, id="", allowed_for_cimd=False) for item in permissions), key=lambda item: item.key)
     )
+
+
+def _access_entries(api: Api) -> Iterator[str]:
+    """Describe the access that an API offers, for `status.adoptedWith`."""
+    yield from (f"permission {item.key}" for item in api.permissions)
+    if api.allow_cimd:
+        yield "cimdAccess"
+        yield from (f"cimdAccess {item.key}" for item in api.permissions if item.allowed_for_cimd)
 
 
 RULES: Final[tuple[Rule[ApiState, Plan], ...]] = (
@@ -89,11 +102,39 @@ RULES: Final[tuple[Rule[ApiState, Plan], ...]] = (
     record_binding("apiID"),
     sync_finalizer(CLIENT_FINALIZER),
     api_exists,
-    record_ownership,
+    record_origin(OWNERSHIP.is_marked, _access_entries),
     name_is_current,
     permissions_are_exact,
     cimd_access_is_current,
 )
 
 
-DELETION: Final[tuple[Rule[ApiState, Plan], ...]] = (*before_deletion(CLIENT_FINALIZER), delete_external)
+def remove_added_cimd_access(state: ApiState) -> Decision[Plan]:
+    api = state.found
+    if api is None or not api.allow_cimd or not state.resource.spec.cimd_access:
+        return None
+
+    opened = _opened_keys(api)
+    kept = tuple(key for key in opened if state.was_adopted_with(f"cimdAccess {key}"))
+    was_open = state.was_adopted_with("cimdAccess")
+    return None if was_open and kept == opened else SetCimdAccess(api.id, was_open, kept)
+
+
+def remove_added_permissions(state: ApiState) -> Decision[Plan]:
+    """Without a record of the adoption all permissions stay, because no manifest could restore their manual grants."""
+    api = state.found
+    status = state.resource.status
+    if api is None or status.adopted_with is None:
+        return None
+
+    managed = {item.key for item in state.permissions} | {item.key for item in status.permissions or ()}
+    added = {key for key in managed if not state.was_adopted_with(f"permission {key}")}
+    kept = tuple(item for item in api.permissions if item.key not in added)
+    return None if kept == api.permissions else SetPermissions(api.id, kept)
+
+
+DELETION: Final[tuple[Rule[ApiState, Plan], ...]] = (
+    *before_deletion(CLIENT_FINALIZER),
+    *release(remove_added_cimd_access, remove_added_permissions),
+    delete_external,
+)

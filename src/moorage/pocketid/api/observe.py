@@ -16,6 +16,7 @@ from moorage.pocketid.lifecycle.observe import (
     failure_of,
     find,
     observe_deletion,
+    observe_release,
     referring_clients,
     refetch,
     with_recorded_id,
@@ -62,7 +63,8 @@ async def observe(ctx: ReconcileContext, key: Key) -> ApiState | None:
 
     search = _search(ctx, state, binding.client)
     if api.metadata.deletion_timestamp:
-        return await observe_deletion(ctx, state, search, EXTERNAL_KIND, OWNERSHIP.is_marked)
+        state = await observe_deletion(ctx, state, search, EXTERNAL_KIND, OWNERSHIP.is_marked)
+        return await observe_release(ctx, state, search, EXTERNAL_KIND)
     return await _observe_server(ctx, state, binding.client, search)
 
 

@@ -9,7 +9,7 @@ from moorage.pocketid.lifecycle.report import (
     SHARED_REASONS,
     build_report,
     optional_timestamp,
-    successor_status,
+    ownership_status,
     with_warning,
 )
 from moorage.pocketid.types.references import READY
@@ -34,7 +34,7 @@ EVENTS: Final = (
 
 
 def report(state: ApiState, outcome: Outcome) -> Report:
-    status = successor_status(state) | {"inheritedNamespaces": list(state.inherited_namespaces)}
+    status = ownership_status(state) | {"inheritedNamespaces": list(state.inherited_namespaces)}
     if state.owned is not None:
         status |= _status(state)
     return with_warning(build_report(state, outcome, status), NAMESPACES_NOT_LISTED, state.namespace_warning)

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from functools import cached_property
 
-from moorage.pocketid.lifecycle.state import ExternalResourceState, SharedPlan
+from moorage.pocketid.lifecycle.state import ReleasableState, SharedPlan
 from moorage.pocketid.rest.models import Api, Holder, Permission, audience, nfc
 from moorage.pocketid.types.api import PocketIDAPI
 
@@ -50,7 +50,7 @@ Plan = SharedPlan | Create | Rename | SetPermissions | SetCimdAccess | Revoke
 
 
 @dataclass(frozen=True)
-class ApiState(ExternalResourceState[PocketIDAPI, Api]):
+class ApiState(ReleasableState[PocketIDAPI, Api]):
     """State of one reconcile.
 
     Args:

@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 from typing import Any
 
-from moorage.core.meta import JsonObject, key_of, with_finalizer
+from moorage.core.meta import JsonObject, with_finalizer
 from moorage.kube.errors import Conflict
 from moorage.pocketid import metrics
 from moorage.pocketid.rest.errors import PocketIDError
@@ -18,7 +18,7 @@ from moorage.runtime.spec import Event
 from moorage.schema.kind import Kind
 
 from .client_factory import server_cache
-from .observe import ExternalKind, conflict_message, failure_of, other_owners, ownership_event
+from .observe import ExternalKind, conflict_message, failure_of, left_to_successor, ownership_event
 from .removal import Remover
 from .state import ExternalResourceState, PatchStatus, SetFinalizer, TakeOwnership
 
@@ -34,7 +34,7 @@ async def perform[StateT: ExternalResourceState[Any, Any]](
     match plan:
         case TakeOwnership(id):
             async with _ownership_lock(ctx, external, state, id):
-                return await _claim(ctx, external, state, id)
+                return await _claim(ctx, external, state, plan)
         case PatchStatus():
             return await _patch_status(ctx, external.kind, state, dict(plan.fields))
         case SetFinalizer(finalizer, on):
@@ -67,23 +67,23 @@ async def create_object[StateT: ExternalResourceState[Any, Any], T: Identified](
 
 
 async def _claim[StateT: ExternalResourceState[Any, Any]](
-    ctx: ReconcileContext, external: ExternalKind, state: StateT, id: str
+    ctx: ReconcileContext, external: ExternalKind, state: StateT, plan: TakeOwnership
 ) -> StateT:
     """Record ownership, unless another reconcile deleted or claimed the object since it was found."""
-    if not state.created and not _listing(ctx, external, state).matching(lambda item: item.id == id):
+    if not state.created and not _listing(ctx, external, state).matching(lambda item: item.id == plan.id):
         return replace(state, found=None)
     if conflict := conflict_message(ctx, state, external):
         return replace(state, conflict=conflict)
-    state = await _with_id(ctx, external, state, id)
+    state = await _with_id(ctx, external, state, plan)
     events = [] if state.created else [ownership_event(external, state.found, "adopted")]
-    return replace(state, known_id=id, events=(*state.events, *events))
+    return replace(state, known_id=plan.id, events=(*state.events, *events))
 
 
 async def _with_id[StateT: ExternalResourceState[Any, Any]](
-    ctx: ReconcileContext, external: ExternalKind, state: StateT, id: str
+    ctx: ReconcileContext, external: ExternalKind, state: StateT, plan: TakeOwnership
 ) -> StateT:
     """Write the ID to the status. After a create, retry on conflict, because it may be the only proof of ownership."""
-    status = {external.field: id}
+    status = {external.field: plan.id, **dict(plan.further_fields)}
     try:
         return await _patch_status(ctx, external.kind, state, status)
     except Conflict:
@@ -107,11 +107,8 @@ async def delete_object[StateT: ExternalResourceState[Any, Any]](
 ) -> StateT:
     """Delete the object, unless another resource now owns it."""
     async with _ownership_lock(ctx, external, state, id):
-        if successors := other_owners(ctx, state, external, id):
-            message = (
-                f"{external.noun} {id} belongs to {external.kind.kind} {key_of(successors[0])} and stays in Pocket-ID"
-            )
-            return replace(state, gone=True, events=(*state.events, Event("Normal", "Retained", message)))
+        if handed_over := left_to_successor(ctx, state, external, id):
+            return handed_over
         try:
             if not await remover.remove(id):
                 return replace(state, gone=True)

@@ -5,8 +5,17 @@ from typing import Any
 from moorage.core.outcome import Waiting
 from moorage.runtime.spec import Event, Finalized
 
-from .rules import SharedDecision, SharedRule, client_is_available, instance_is_ready, lookup_succeeded, sync_finalizer
-from .state import BLOCKED, BLOCKED_POLL, Delete, ExternalResourceState
+from .rules import (
+    Decision,
+    Rule,
+    SharedDecision,
+    SharedRule,
+    client_is_available,
+    instance_is_ready,
+    lookup_succeeded,
+    sync_finalizer,
+)
+from .state import BLOCKED, BLOCKED_POLL, Delete, ExternalResourceState, ReleasableState
 
 
 def wait_for_clients(state: ExternalResourceState[Any, Any]) -> SharedDecision:
@@ -57,6 +66,33 @@ def delete_external(state: ExternalResourceState[Any, Any]) -> SharedDecision:
     return (
         instance_is_ready(state) or client_is_available(state) or (Delete(state.known_id) if state.known_id else None)
     )
+
+
+def release[StateT: ReleasableState[Any, Any], PlanT](
+    *removals: Rule[StateT, PlanT],
+) -> tuple[Rule[StateT, PlanT], ...]:
+    """Return the rules that end the deletion of an adopted object. The `removals` take back what the resource added."""
+
+    def object_was_read(state: StateT) -> Decision[Any]:
+        if not state.releases:
+            return None
+        return instance_is_ready(state) or client_is_available(state) or lookup_succeeded(state)
+
+    def if_released(removal: Rule[StateT, PlanT]) -> Rule[StateT, PlanT]:
+        return lambda state: removal(state) if state.releases and state.owned is not None else None
+
+    return (object_was_read, *map(if_released, removals), _finish_release)
+
+
+def _finish_release(state: ReleasableState[Any, Any]) -> Finalized | None:
+    if not state.releases:
+        return None
+    if state.owned is None:
+        return Finalized(state.events)
+
+    why = "it was adopted" if state.has_explicit_policy else "deletionPolicy Delete may be a stored default"
+    message = f"{state.known_id} stays in Pocket-ID without what this resource added, because {why}"
+    return Finalized((*state.events, Event("Normal", "Retained", message)))
 
 
 def before_deletion(client_finalizer: str) -> tuple[SharedRule, ...]:

@@ -29,7 +29,7 @@ from moorage.schema.kind import Kind
 from .binding import InstanceBinding
 from .client_factory import ServerCache
 from .deletion import may_be_unfinished
-from .state import REFUSED_POLL, ExternalResourceState, RequestFailure
+from .state import REFUSED_POLL, ExternalResourceState, ReleasableState, RequestFailure
 
 _DIRECTORY: Final = ("ldap_user_update", "ldap_user_group_update")
 
@@ -171,7 +171,7 @@ async def observe_deletion[StateT: ExternalResourceState[Any, Any]](
 
     conflict = conflict_message(ctx, state, external)
     if is_ours(state) and not conflict:
-        return replace(state, known_id=existing.id)
+        return replace(state, known_id=existing.id, created=True)
 
     state = replace(state, found=None)
     if conflict or not state.binding.trusted:
@@ -182,6 +182,29 @@ async def observe_deletion[StateT: ExternalResourceState[Any, Any]](
         " resource, but the status has no id, so it was kept; delete it manually if it is not needed"
     )
     return replace(state, events=(*state.events, Event("Warning", "LeftBehind", message)))
+
+
+async def observe_release[StateT: ReleasableState[Any, Any]](
+    ctx: ReconcileContext, state: StateT, search: Search[Any], external: ExternalKind
+) -> StateT:
+    """Read the object that a terminating resource releases, once nothing else delays the deletion."""
+    is_delayed = bool(state.referring or state.conflict)
+    if state.known_id is None or not state.releases or is_delayed or state.binding.retains_objects:
+        return state
+
+    handed_over = left_to_successor(ctx, state, external, state.known_id)
+    return handed_over or await refetch(await find(ctx, state, search), search)
+
+
+def left_to_successor[StateT: ExternalResourceState[Any, Any]](
+    ctx: ReconcileContext, state: StateT, external: ExternalKind, id: str
+) -> StateT | None:
+    """Finish a deletion without a change if another resource now owns the object. Otherwise return None."""
+    successors = other_owners(ctx, state, external, id)
+    if not successors:
+        return None
+    message = f"{external.noun} {id} belongs to {external.kind.kind} {key_of(successors[0])} and stays in Pocket-ID"
+    return replace(state, gone=True, events=(*state.events, Event("Normal", "Retained", message)))
 
 
 def _lost_event(state: ExternalResourceState[Any, Any], external: ExternalKind) -> Event:

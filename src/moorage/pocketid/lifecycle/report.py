@@ -16,7 +16,7 @@ from moorage.runtime.spec import Event, Report
 from moorage.schema.kind import Kind
 
 from .binding import InstanceBinding
-from .state import BLOCKED, ExternalResourceState, current_ready
+from .state import BLOCKED, ExternalResourceState, ReleasableState, current_ready
 
 SHARED_REASONS: Final = (
     "Reconciled", BLOCKED, "InstanceSelectionError", "InstanceNotReady", "APIClientNotReady", "APIClientError",
@@ -88,9 +88,14 @@ def with_warning(report: Report, reason: str, warning: str) -> Report:
     return replace(report, conditions=(ready,), events=(*report.events, Event("Warning", reason, warning)))
 
 
-def successor_status(state: ExternalResourceState[Any, Any]) -> dict[str, Any]:
-    """Register a trusted, conflicting resource as successor. Users have none, so that passkeys are never inherited."""
-    return {AWAITED: state.found.id if state.conflict and state.found is not None and state.binding.trusted else None}
+def ownership_status(state: ReleasableState[Any, Any]) -> dict[str, Any]:
+    """Build the fields that decide what a deletion does, and who takes the object over.
+
+    A trusted, conflicting resource registers as successor. Users have none, so that passkeys are never inherited.
+    """
+    awaited = state.found if state.conflict and state.binding.trusted else None
+    status = {AWAITED: awaited.id if awaited else None, "explicitDeletionPolicy": state.has_explicit_policy}
+    return status | ({"createdID": state.owned.id} if state.created and state.owned else {})
 
 
 def optional_timestamp(time: datetime | None) -> str | None:

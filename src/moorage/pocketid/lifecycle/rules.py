@@ -121,6 +121,20 @@ def record_ownership(state: ExternalResourceState[Any, Any]) -> SharedDecision:
     return TakeOwnership(state.found.id) if state.found is not None and state.owned is None else None
 
 
+def record_origin(is_marked: Callable[[Any], bool], entries: Callable[[Any], Iterable[str]]) -> SharedRule:
+    """Build a rule that records the ID of a group or API, with its creation or the `entries` that it was found with."""
+
+    def check_origin(state: ExternalResourceState[Any, Any]) -> SharedDecision:
+        found = state.found
+        if found is None or state.owned is not None:
+            return None
+        if state.created or is_marked(state):
+            return TakeOwnership(found.id, (("createdID", found.id), ("adoptedWith", None)))
+        return TakeOwnership(found.id, (("adoptedWith", sorted(entries(found))),))
+
+    return check_origin
+
+
 def sync_finalizer(finalizer: str) -> SharedRule:
     """Build a rule that keeps the finalizer while any client references the resource."""
 

@@ -8,7 +8,9 @@ from moorage.core.conditions import Condition
 from moorage.core.meta import Key
 from moorage.pocketid.lifecycle.binding import InstanceBinding
 from moorage.pocketid.rest.models import Claim
-from moorage.pocketid.types.references import READY
+from moorage.pocketid.types.api import PocketIDAPI
+from moorage.pocketid.types.references import DELETE, READY
+from moorage.pocketid.types.usergroup import PocketIDUserGroup
 from moorage.runtime.spec import Event
 
 if TYPE_CHECKING:
@@ -60,6 +62,7 @@ class TakeOwnership:
     """Write the object's ID to the status, unless another resource claimed it first."""
 
     id: str
+    further_fields: tuple[tuple[str, Any], ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,9 +116,15 @@ class ExternalResourceState[R, S: "Identified"]:
         return self.found if self.found is not None and self.found.id == self.known_id and not self.conflict else None
 
     @property
-    def retains(self) -> bool:
+    def is_annotated_for_deletion(self) -> bool:
         resource: Any = self.resource
-        return bool(resource.spec.deletion_policy == "Retain")
+        return bool(resource.metadata.annotations.get(DELETE) == "true")
+
+    @property
+    def retains(self) -> bool:
+        """Whether the deletion policy keeps the object."""
+        resource: Any = self.resource
+        return resource.spec.deletion_policy in ("Retain", "Orphan") and not self.is_annotated_for_deletion
 
     @property
     def abandons(self) -> bool:
@@ -124,6 +133,34 @@ class ExternalResourceState[R, S: "Identified"]:
 
     def with_found(self, found: S, *events: Event) -> Self:
         return replace(self, found=found, fresh=True, lost=False, events=(*self.events, *events))
+
+
+@dataclass(frozen=True)
+class ReleasableState[R: PocketIDUserGroup | PocketIDAPI, S: "Identified"](ExternalResourceState[R, S]):
+    """State of a group or API. By default, one is deleted only if the status proves that Moorage created it."""
+
+    @property
+    def has_explicit_policy(self) -> bool:
+        """Whether a `Delete` in the spec was written, or will have been.
+
+        The API server filled it in up to release 0.9. So it counts only on a resource that is new, or that has been
+        seen without it.
+        """
+        status = self.resource.status
+        is_new = status.observed_generation in (None, conditions.NOT_OBSERVED) and status.name is None
+        return bool(status.explicit_deletion_policy) or is_new or self.resource.spec.deletion_policy != "Delete"
+
+    @property
+    def releases(self) -> bool:
+        """Whether a deletion keeps the object, and takes back what the resource added."""
+        if self.retains or self.is_annotated_for_deletion:
+            return False
+        if self.resource.spec.deletion_policy == "Delete" and self.has_explicit_policy:
+            return False
+        return not self.created and self.known_id != self.resource.status.created_id
+
+    def was_adopted_with(self, entry: str) -> bool:
+        return entry in (self.resource.status.adopted_with or ())
 
 
 def current_ready(resource: Any) -> Condition | None:

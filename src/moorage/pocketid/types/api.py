@@ -16,11 +16,11 @@ from .references import (
     READY_COLUMN,
     REASON_COLUMN,
     VERSION,
-    BoundStatus,
     LabelSelector,
+    ReleasableStatus,
     inherited_namespaces_field,
     namespaces,
-    policy_field,
+    release_policy_field,
     selector_field,
 )
 
@@ -79,7 +79,7 @@ class Spec(Model):
         " also revokes the grants that were made in Pocket-ID to any other client."
     )
     instance_selector: LabelSelector | None = selector_field()
-    deletion_policy: Literal["Delete", "Retain"] = policy_field()
+    deletion_policy: Literal["Delete", "Retain"] | None = release_policy_field("API")
 
 
 class PermissionStatus(Model):
@@ -91,7 +91,7 @@ class PermissionStatus(Model):
     cimd_access: bool = field(False, doc="Whether clients with a metadata document have it.", default_in_schema=False)
 
 
-class Status(BoundStatus):
+class Status(ReleasableStatus):
     """Observed state, written only by the controller."""
 
     awaited_id: str | None = field(

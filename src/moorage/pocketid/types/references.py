@@ -16,6 +16,8 @@ AWAITED: Final = "awaitedID"
 """Status field for the ID that a group or API is waiting to take over."""
 LEAVE: Final = f"{GROUP}/leave-objects"
 """Instance annotation; "true" leaves all objects on the server and skips the deletion wait."""
+DELETE: Final = f"{GROUP}/delete-from-pocket-id"
+"""Annotation; "true" deletes the user, group or API with the resource, whatever deletionPolicy says."""
 READY: Final = "Ready"
 MANAGED_BY: Final = "managed-by"
 OPERATOR: Final = "pocket-id-operator"
@@ -156,6 +158,14 @@ def policy_field() -> Any:
     )
 
 
+def release_policy_field(noun: str) -> Any:
+    return field(
+        None,
+        doc=f"What happens to the {noun} when this resource is deleted. Delete deletes it, and Retain leaves it as it"
+        " is. If omitted, it is deleted if Moorage created it. An adopted one only loses what this resource added.",
+    )
+
+
 def restriction_field(default: bool | int, doc: str, **bounds: Any) -> Any:
     """Declare a setting whose omission lifts no restriction. The API server must therefore not fill it in."""
     return field(
@@ -191,3 +201,19 @@ class BoundStatus(Model):
     last_handled_reconcile_at: str | None = last_handled_field()
     observed_generation: int | None = observed_generation_field()
     instance: BoundInstance | None = field(None, doc="The instance whose server holds this object.")
+
+
+class ReleasableStatus(BoundStatus):
+    """Status fields of a group or API that decide what deleting the resource does."""
+
+    created_id: str | None = field(
+        None, alias="createdID", doc="ID of the object that Moorage created for this resource. Any other is adopted."
+    )
+    adopted_with: tuple[str, ...] | None = field(
+        None,
+        doc="The claims or access that the object had when it was adopted. A release keeps them.",
+        list_type="atomic",
+    )
+    explicit_deletion_policy: bool | None = field(
+        None, doc="Whether spec.deletionPolicy is known to be written. Up to release 0.9, it defaulted to Delete."
+    )

@@ -28,8 +28,6 @@ from .references import (
 )
 
 FINALIZER: Final = f"{GROUP}/user-finalizer"
-DELETE: Final = f"{GROUP}/delete-from-pocket-id"
-"""Annotation; "true" deletes the user with the resource, whatever deletionPolicy says."""
 ADOPT: Final = f"{GROUP}/adopt-user"
 """Annotation; "true" lets the resource take over an existing user with its username or email address."""
 DATA_SUFFIX: Final = "-user-data"

@@ -14,12 +14,12 @@ from .references import (
     READY_COLUMN,
     REASON_COLUMN,
     VERSION,
-    BoundStatus,
     Claim,
     LabelSelector,
     ObjectName,
+    ReleasableStatus,
     managed_claims_field,
-    policy_field,
+    release_policy_field,
     selector_field,
 )
 
@@ -70,10 +70,10 @@ class Spec(Model):
         list_type="atomic",
     )
     instance_selector: LabelSelector | None = selector_field()
-    deletion_policy: Literal["Delete", "Retain"] = policy_field()
+    deletion_policy: Literal["Delete", "Retain"] | None = release_policy_field("group")
 
 
-class Status(BoundStatus):
+class Status(ReleasableStatus):
     """Observed state, written only by the controller."""
 
     awaited_id: str | None = field(

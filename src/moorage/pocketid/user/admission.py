@@ -7,8 +7,8 @@ from typing import Final
 
 from moorage.core import names
 from moorage.core.meta import JsonObject
-from moorage.pocketid.types.references import ALLOW_WEAKER
-from moorage.pocketid.types.user import ADOPT, DATA_SUFFIX, DELETE, KIND, PocketIDUser, token_location
+from moorage.pocketid.types.references import ALLOW_WEAKER, DELETE
+from moorage.pocketid.types.user import ADOPT, DATA_SUFFIX, KIND, PocketIDUser, token_location
 from moorage.pocketid.validation import (
     Check,
     admission,

@@ -16,7 +16,7 @@ from moorage.pocketid.lifecycle.state import ExternalResourceState, RequestFailu
 from moorage.pocketid.rest.models import Claim, CreatedApiKey, User, nfc
 from moorage.pocketid.restrictions import Consent, Restriction
 from moorage.pocketid.tenancy.authorization import initial_name, ownership_marker
-from moorage.pocketid.types.user import DATA_SUFFIX, DELETE, ApiKey, PocketIDUser, token_location
+from moorage.pocketid.types.user import DATA_SUFFIX, ApiKey, PocketIDUser, token_location
 
 from .keys import KeySecret, StoredKey, encoded, is_due, secret
 from .retention import DISABLED_FOR, is_return, mark_of, without_marks
@@ -125,12 +125,6 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
     pending_mark: str | None = None
     supplied: frozenset[str] = frozenset()
     expects_late_request: bool = False
-
-    @property
-    def retains(self) -> bool:
-        return (
-            self.resource.spec.deletion_policy != "Delete" and self.resource.metadata.annotations.get(DELETE) != "true"
-        )
 
     @property
     def abandons(self) -> bool:

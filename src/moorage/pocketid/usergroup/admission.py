@@ -5,10 +5,12 @@ from collections.abc import Iterator
 from typing import Final
 
 from moorage.core.meta import JsonObject
+from moorage.pocketid.types.references import DELETE
 from moorage.pocketid.types.usergroup import KIND, PocketIDUserGroup
 from moorage.pocketid.validation import (
     Check,
     admission,
+    boolean_annotations,
     claims,
     limit,
     one_line,
@@ -59,5 +61,11 @@ def _name(obj: JsonObject) -> str:
     return unicodedata.normalize("NFC", str(obj["spec"].get("name") or obj["metadata"]["name"]))
 
 
-CHECKS: Final[tuple[Check[PocketIDUserGroup], ...]] = (server_limits, selector, siblings, edits)
+CHECKS: Final[tuple[Check[PocketIDUserGroup], ...]] = (
+    server_limits,
+    boolean_annotations(DELETE),
+    selector,
+    siblings,
+    edits,
+)
 ADMISSION: Final = admission(KIND, CHECKS, conflict_keys)

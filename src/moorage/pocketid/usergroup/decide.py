@@ -13,6 +13,7 @@ from moorage.pocketid.lifecycle.claims import (
 from moorage.pocketid.lifecycle.deletion import (
     before_deletion,
     delete_external,
+    release,
 )
 from moorage.pocketid.lifecycle.rules import (
     PRECONDITIONS,
@@ -22,11 +23,12 @@ from moorage.pocketid.lifecycle.rules import (
     first_untried_plan,
     instance_is_selected,
     record_binding,
-    record_ownership,
+    record_origin,
     sync_finalizer,
     within_limits,
 )
-from moorage.pocketid.lifecycle.state import REFUSED_POLL, PatchStatus
+from moorage.pocketid.lifecycle.state import REFUSED_POLL, PatchStatus, SetClaims
+from moorage.pocketid.rest.models import Claim
 from moorage.pocketid.tenancy.authorization import OwnershipProof, initial_name
 from moorage.pocketid.types.usergroup import CLIENT_FINALIZER, CLIENT_NOT_FOUND
 from moorage.runtime.spec import Event, Finalized
@@ -120,6 +122,11 @@ def _desired_members(state: GroupState) -> frozenset[str]:
     return (present - (frozenset() if state.unresolved_refs else state.managed_members - state.members)) | state.members
 
 
+def _claim_entry(claim: Claim) -> str:
+    """Describe a claim for `status.adoptedWith`."""
+    return f"claim {claim.key}: {claim.value}"
+
+
 RULES: Final[tuple[Rule[GroupState, Plan], ...]] = (
     *PRECONDITIONS,
     authorized(OWNERSHIP.denial_reason),
@@ -127,7 +134,7 @@ RULES: Final[tuple[Rule[GroupState, Plan], ...]] = (
     record_binding("groupID", "managedUserIDs", MANAGED_CLAIMS),
     sync_finalizer(CLIENT_FINALIZER),
     group_exists,
-    record_ownership,
+    record_origin(OWNERSHIP.is_marked, lambda group: map(_claim_entry, group.claims)),
     names_are_current,
     claims_are_exact,
     record_new_members,
@@ -154,6 +161,22 @@ WITHDRAWN: Final[tuple[Rule[GroupState, Plan], ...]] = (
 """For a namespace that the instance no longer allows. These rules only remove access, and then report the refusal."""
 
 
+def remove_added_members(state: GroupState) -> Decision[Plan]:
+    group = state.found
+    if group is None or group.users is None or group.ldap_id or group.users.isdisjoint(state.managed_members):
+        return None
+    return SetMembers(group.id, group.users - state.managed_members)
+
+
+def remove_added_claims(state: GroupState) -> Decision[Plan]:
+    """Keep an administrator's claims, including those that the spec only repeats."""
+    assert state.found is not None
+    managed = state.resource.status.managed_claim_keys or ()
+    present = state.found.claims
+    kept = tuple(item for item in present if item.key not in managed or state.was_adopted_with(_claim_entry(item)))
+    return None if kept == present else SetClaims(state.found.id, kept)
+
+
 def retain_ldap_group(state: GroupState) -> Decision[Plan]:
     refused = any(failure.refused_by_directory for _, failure in state.failed)
     if not refused and not state.resource.status.ldap_id:
@@ -165,6 +188,7 @@ def retain_ldap_group(state: GroupState) -> Decision[Plan]:
 
 DELETION: Final[tuple[Rule[GroupState, Plan], ...]] = (
     *before_deletion(CLIENT_FINALIZER),
+    *release(remove_added_members, remove_added_claims),
     retain_ldap_group,
     delete_external,
 )

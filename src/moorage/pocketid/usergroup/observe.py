@@ -17,6 +17,7 @@ from moorage.pocketid.lifecycle.observe import (
     failure_of,
     find,
     observe_deletion,
+    observe_release,
     referring_clients,
     refetch,
     with_recorded_id,
@@ -56,7 +57,8 @@ async def observe(ctx: ReconcileContext, key: Key) -> GroupState | None:
         return state
     search = _search(ctx, state, binding.client)
     if group.metadata.deletion_timestamp:
-        return await observe_deletion(ctx, state, search, EXTERNAL_KIND, OWNERSHIP.is_marked)
+        state = await observe_deletion(ctx, state, search, EXTERNAL_KIND, OWNERSHIP.is_marked)
+        return await observe_release(ctx, state, search, EXTERNAL_KIND)
     return await _observe_server(ctx, _with_clients(ctx, state, obj), binding.client, search)
 
 

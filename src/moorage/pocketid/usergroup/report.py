@@ -10,7 +10,7 @@ from moorage.pocketid.lifecycle.report import (
     SHARED_REASONS,
     build_report,
     optional_timestamp,
-    successor_status,
+    ownership_status,
 )
 from moorage.pocketid.tenancy.authorization import deny_if_untrusted
 from moorage.pocketid.types.references import READY
@@ -32,10 +32,11 @@ _AFTER_MEMBERS: Final = ("UserNotFound", CLIENT_NOT_FOUND)
 
 def report(state: GroupState, outcome: Outcome) -> Report:
     if state.binding.withdrawn:
-        return build_report(state, outcome, {})  # the records are needed once the namespace is allowed again
+        # The other records are needed once the namespace is allowed again.
+        return build_report(state, outcome, ownership_status(state))
 
     done = build_report(
-        state, outcome, successor_status(state) | ({} if state.owned is None else _status(state, outcome))
+        state, outcome, ownership_status(state) | ({} if state.owned is None else _status(state, outcome))
     )
     denials = [
         deny_if_untrusted(state, f"spec.allowedOIDCClients: {entry.key} {entry.why}")

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from functools import cached_property
 
 from moorage.pocketid.lifecycle.claims import desired_claims, sorted_claims
-from moorage.pocketid.lifecycle.state import ExternalResourceState, SharedPlan
+from moorage.pocketid.lifecycle.state import ReleasableState, SharedPlan
 from moorage.pocketid.rest.models import Claim, Group, nfc
 from moorage.pocketid.tenancy.listed_clients import Unresolved
 from moorage.pocketid.types.usergroup import PocketIDUserGroup
@@ -38,7 +38,7 @@ Plan = SharedPlan | Create | Rename | SetMembers
 
 
 @dataclass(frozen=True)
-class GroupState(ExternalResourceState[PocketIDUserGroup, Group]):
+class GroupState(ReleasableState[PocketIDUserGroup, Group]):
     """State of one reconcile.
 
     Args:

@@ -22,6 +22,8 @@ from moorage.schema.structural import blocks_rules
 _OURS = re.compile(r"(^|\.)(c5c3\.io|moorage\.internal|pocketid\.internal)$")
 _SIMILAR = re.compile(r"c5c3|moorage|pocket-?id", re.IGNORECASE)
 _OUR_KINDS = ("Keystone", "ExternalKeystone", "Cinder", "PocketID", "DelegatableService")
+_UNSUPPORTED_KINDS = {"PocketIDCustomScope": "custom scopes", "PocketIDClaimMappingPolicy": "claim mapping policies"}
+"""Kinds of pocket-id-operator that Moorage lacks."""
 _SIMILAR_GROUP = 0.88
 _PATH = re.compile(r"(?<![\w.])(?:spec|metadata)(?:\.[\w-]+|\[[^\]]*\])+|^spec(?=:)")
 REMARK = "Remark"
@@ -340,6 +342,10 @@ def _misspelt_group(obj: JsonObject, admissions: Sequence[Admission]) -> str:
 
 
 def _unknown_kind(obj: JsonObject, admissions: Sequence[Admission]) -> str:
+    if objects := _UNSUPPORTED_KINDS.get(obj["kind"]):
+        fix = "remove the resource, and manage them on Pocket-ID's admin page, where Moorage leaves them alone"
+        return f"{obj['kind']} is not supported, because Moorage does not manage {objects}; {fix}"
+
     known = [a.kind.kind for a in admissions]
     hint = did_you_mean(obj["kind"], known) or f"known kinds: {', '.join(known)}"
     return f"no kind {obj['kind']} in {obj['apiVersion']}; {hint}"
