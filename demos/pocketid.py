@@ -172,7 +172,7 @@ async def repair(env: Environment) -> None:
     """Change the client and delete its secret directly in Pocket-ID."""
     id, before = await env.credentials()
     client = await env.remote.get_oidc_client(id)
-    await env.remote.update_oidc_client(id, client.body({"name": "renamed by hand", "isGroupRestricted": False}))
+    await env.remote.update_oidc_client(client, {"name": "renamed by hand", "isGroupRestricted": False})
     for secret in client.secrets:
         await env.remote.delete_oidc_client_secret(id, secret.id)
     log(

@@ -49,7 +49,7 @@ class Call:
 
     Args:
         target: the percent-encoded path and query, relative to the server's URL.
-        body: encoded JSON.
+        body: encoded as `content_type` says.
         read_only: exempts a POST that changes nothing important, such as a login, from the leadership fence.
         response_limit: replaces RESPONSE_LIMIT, for a list that the server cannot page.
     """
@@ -60,6 +60,7 @@ class Call:
     body: bytes | None = field(default=None, repr=False)
     read_only: bool = False
     response_limit: int | None = None
+    content_type: str = "application/json"
 
     @property
     def is_write(self) -> bool:
@@ -145,7 +146,7 @@ class Server:
     async def _exchange(self, call: Call, timeout: float) -> Response:
         headers = [("Accept", "application/json"), ("User-Agent", "moorage"), *call.headers]
         if call.body is not None:
-            headers.append(("Content-Type", "application/json"))
+            headers.append(("Content-Type", call.content_type))
         async with self._endpoint.request(
             call.method,
             call.target,

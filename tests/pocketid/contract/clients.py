@@ -3,7 +3,7 @@
 WHOLE = {
     "id": "whole",
     "name": "Whole",
-    "description": "d",
+    "notes": "d",
     "callbackURLs": ["https://a.example/cb", "app:/cb"],
     "logoutCallbackURLs": ["https://a.example/out"],
     "isPublic": False,

@@ -23,7 +23,7 @@ async def test_writing_back_a_client_changes_nothing(pocketid: PocketID) -> None
     await pocketid.create_oidc_client({**WHOLE, "credentials": {}})
     await pocketid.create_oidc_client_secret("whole")
     before = await pocketid.get_oidc_client("whole")
-    await pocketid.update_oidc_client("whole", before.body())
+    await pocketid.update_oidc_client(before, {})
     after = await pocketid.get_oidc_client("whole")
     assert (after.body(), after.secrets) == (before.body(), before.secrets)
     assert after.body()["callbackURLs"] == WHOLE["callbackURLs"]
@@ -50,8 +50,8 @@ async def test_secrets_overlap_until_one_is_deleted(pocketid: PocketID) -> None:
 async def test_client_is_created_updated_and_deleted(pocketid: PocketID) -> None:
     created = await pocketid.create_oidc_client({"name": "app"})
     assert (await pocketid.get_oidc_client(created.client.id)).name == "app"
-    changed = await pocketid.update_oidc_client(created.client.id, created.client.body({"description": "new"}))
-    assert changed.raw["description"] == "new"
+    changed = await pocketid.update_oidc_client(created.client, {"notes": "new"})
+    assert changed.raw["notes"] == "new"
     await pocketid.delete_oidc_client(created.client.id)
     with pytest.raises(NotFound):
         await pocketid.get_oidc_client(created.client.id)
@@ -144,7 +144,7 @@ async def test_user_login_code_and_api_key_operations(pocketid: PocketID, http: 
     await pocketid.delete_api_key(user.id, created.key.id)
     with pytest.raises(NotFound):
         await pocketid.delete_api_key(user.id, created.key.id)
-    changed = await pocketid.update_user(user.id, (await pocketid.get_user(user.id)).body({"disabled": True}))
+    changed = await pocketid.update_user(await pocketid.get_user(user.id), {"disabled": True})
     assert (changed.disabled, changed.is_admin, changed.email) == (True, True, "ann@example.com")
     with pytest.raises(Forbidden):
         await pocketid.create_api_key_for_user(user.id, "again", datetime.now(UTC) + timedelta(days=1))

@@ -61,7 +61,7 @@ async def test_a_user_gets_tokens_with_the_secret_and_pkce(pocketid: PocketID, h
     browser = await log_in(http, pocketid.url, API_KEY, user.id)
     assert (await code_flow(browser, "app", secret, CALLBACK)).granted
     assert (await code_flow(browser, "app", "not-the-secret", CALLBACK)).status == 401
-    await pocketid.update_oidc_client("app", (await pocketid.get_oidc_client("app")).body({"isPublic": True}))
+    await pocketid.update_oidc_client(await pocketid.get_oidc_client("app"), {"isPublic": True})
     assert (await code_flow(browser, "app", "", CALLBACK)).granted
     assert "error" in (await code_flow(browser, "app", "", CALLBACK, pkce=False)).body
 
@@ -172,9 +172,10 @@ async def test_logo_failures_are_configurable_and_keep_the_write(fake: Fake, poc
         "https://a.example/in.png": "private",
     }
     await _app(pocketid)
+    client = await pocketid.get_oidc_client("app")
     for url in fake.logos:
         with pytest.raises(LogoRefused):
-            await pocketid.update_oidc_client("app", {"name": "written all the same", "logoUrl": url})
+            await pocketid.update_oidc_client(client, {"name": "written all the same", "logoUrl": url})
     client = await pocketid.get_oidc_client("app")
     assert (client.name, client.has_logo) == ("written all the same", False)
     assert fake.downloads == list(fake.logos)

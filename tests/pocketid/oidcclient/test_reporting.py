@@ -70,7 +70,7 @@ async def test_an_attached_server_is_ready_with_its_version(env: Harness) -> Non
     assert isinstance(await env.reconcile_instance(), Done)
 
 
-@pytest.mark.parametrize("version", ["2.13.0", "3.0.0"])
+@pytest.mark.parametrize("version", ["2.13.0", "4.0.0"])
 async def test_unsupported_version_is_reported_on_the_instance(env: Harness, version: str) -> None:
     env.fake.upgrade(version)
     await env.reconcile_instance()
@@ -87,7 +87,7 @@ async def test_client_is_not_working_while_its_server_is_unsupported(env: Harnes
     await env.create()
     await env.settle()
 
-    for version, expected in (("3.0.0", ("Unknown", "UnsupportedVersion")), (supported, ("Working", "ChecksPass"))):
+    for version, expected in (("4.0.0", ("Unknown", "UnsupportedVersion")), (supported, ("Working", "ChecksPass"))):
         env.fake.upgrade(version)
         await env.reconcile_instance()
         await env.settle()

@@ -19,6 +19,7 @@ from moorage.pocketid.rest.errors import (
     Forbidden,
     InvalidResponse,
     LogoRefused,
+    NoSuchRoute,
     NotFound,
     PocketIDError,
     RateLimited,
@@ -62,9 +63,9 @@ REQUEST = "PUT /api/x"
         (400, "internal_error", ServerFailed),
         (503, "", ServerFailed),
         (408, "", ServerFailed),
-        (404, "", InvalidResponse),
+        (404, "", NoSuchRoute),
         (404, "thing_not_found", NotFound),
-        (404, "<b>", InvalidResponse),
+        (404, "<b>", NoSuchRoute),
     ],
 )
 def test_the_code_decides_before_the_status(status: int, code: str, kind: type[PocketIDError]) -> None:
@@ -75,7 +76,7 @@ def test_the_code_decides_before_the_status(status: int, code: str, kind: type[P
 
 @pytest.mark.parametrize(("status", "code"), [(404, "not_found"), (409, "already_in_use"), (403, "forbidden")])
 def test_a_gateways_json_is_no_envelope(status: int, code: str) -> None:
-    assert type(error_of(REQUEST, status, {"error": "No route", "code": code})) is InvalidResponse
+    assert isinstance(error_of(REQUEST, status, {"error": "No route", "code": code}), InvalidResponse)
 
 
 def test_a_refused_logo_field_is_a_refused_logo() -> None:
@@ -214,14 +215,14 @@ async def test_key_invalid_in_a_header_is_reported_without_its_value(pocketid: P
 async def test_rejected_key_is_retried_only_on_first_use(fake: Fake, pocketid: PocketID) -> None:
     fake.api_key = "rotated-key-0123456789"
     with pytest.raises(Unauthorized):
-        await pocketid.list_oidc_clients()
-    assert pocketid.calls["list_oidc_clients"] == 2
+        await pocketid.get_current_version()
+    assert pocketid.calls["get_current_version"] == 2
     fake.api_key = "fake-static-api-key-0123456789"
-    await pocketid.list_oidc_clients()
+    await pocketid.get_current_version()
     fake.api_key = "rotated-key-0123456789"
     with pytest.raises(Unauthorized):
-        await pocketid.list_oidc_clients()
-    assert pocketid.calls["list_oidc_clients"] == 4
+        await pocketid.get_current_version()
+    assert pocketid.calls["get_current_version"] == 4
 
 
 async def test_unanswered_request_times_out(fake: Fake, pocketid: PocketID, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -73,7 +73,7 @@ async def test_writing_back_what_was_read_changes_nothing(fake: Fake, pocketid: 
     await pocketid.update_oidc_client_allowed_groups("whole", [group.id])
     await pocketid.create_oidc_client_secret("whole")
     before = await pocketid.get_oidc_client("whole")
-    await pocketid.update_oidc_client("whole", before.body())
+    await pocketid.update_oidc_client(before, {})
     after = await pocketid.get_oidc_client("whole")
     assert after == before
     assert after.group_ids == {group.id}
@@ -84,16 +84,16 @@ async def test_body_covers_every_writable_field(fake: Fake, pocketid: PocketID) 
     fake.upgrade("2.17.0")
     created = await pocketid.create_oidc_client(WHOLE)
     kept = {name for name in fake.store.clients["whole"].settings if name != "federatedIdentities"} | {"credentials"}
-    assert set(created.client.body()) == kept - set(CLIENT_SETTINGS_OF_V3)
+    assert set(created.client.body()) == kept - {*CLIENT_SETTINGS_OF_V3, "description"} | {"notes"}
     assert created.client.body().keys() == WHOLE.keys() - {"id"}
 
 
 async def test_unknown_fields_are_written_back_unchanged(pocketid: PocketID) -> None:
     created = (await pocketid.create_oidc_client({"name": "app"})).client
     created.raw["brandNew"] = {"deep": [1]}
-    body = created.body({"name": "other"})
+    body = created.body()
     body["brandNew"]["deep"].append(2)
-    assert (body["name"], created.raw["brandNew"]) == ("other", {"deep": [1]})
+    assert (body["brandNew"], created.raw["brandNew"]) == ({"deep": [1, 2]}, {"deep": [1]})
 
 
 @pytest.mark.case("PIDX16")
@@ -101,7 +101,7 @@ async def test_fields_dropped_by_an_older_server_are_listed(fake: Fake, pocketid
     old = (await pocketid.create_oidc_client(WHOLE)).client
     assert set(dropped(WHOLE, old.raw)) == {"backchannelLogoutURL", "credentials.federatedIdentities[1].publicKeys"}
     fake.upgrade("2.17.0")
-    new = await pocketid.update_oidc_client("whole", WHOLE)
+    new = await pocketid.update_oidc_client(old, WHOLE)
     assert dropped(WHOLE, new.raw) == ()
 
 
@@ -135,6 +135,9 @@ async def test_ids_with_special_path_characters_work(fake: Fake, pocketid: Pocke
 
 
 async def test_an_id_cannot_climb_to_another_path(fake: Fake, pocketid: PocketID) -> None:
+    await pocketid.get_current_version()
+    fake.journal.clear()
+
     for id in ("../users", "a/b", "x?y=1", "x#y", "%2e%2e", "a b"):
         with pytest.raises((NotFound, InvalidResponse)):
             await pocketid.delete_oidc_client(id)
@@ -176,8 +179,8 @@ async def test_rejected_secret_is_not_in_the_error(pocketid: PocketID) -> None:
 
 async def test_light_and_dark_logos_are_independent(fake: Fake, pocketid: PocketID) -> None:
     logos = {"logoUrl": "https://a.example/l.png", "darkLogoUrl": "https://a.example/d.png"}
-    await pocketid.create_oidc_client({"id": "app", "name": "app"})
-    client = await pocketid.update_oidc_client("app", {"name": "app", **logos})
+    created = await pocketid.create_oidc_client({"id": "app", "name": "app"})
+    client = await pocketid.update_oidc_client(created.client, logos)
     assert (client.has_logo, client.has_dark_logo) == (True, True)
     await pocketid.delete_oidc_client_logo("app", "light")
     client = await pocketid.get_oidc_client("app")

@@ -122,7 +122,8 @@ def test_absent_groups_differ_from_empty_groups() -> None:
         ("v2.17", (2, 17, 0), True),
         ("2.15.0-rc.1", (2, 15, 0), True),
         ("2.13.9", (2, 13, 9), False),
-        ("3.0.0", (3, 0, 0), False),
+        ("3.0.0", (3, 0, 0), True),
+        ("4.0.0", (4, 0, 0), False),
         ("unknown", None, True),
         ("", None, True),
         ("2", None, True),
@@ -177,4 +178,4 @@ def test_missing_and_null_optional_fields_read_as_empty() -> None:
     client = client_of({"id": "app", "name": None, "credentials": {"secrets": [secret]}})
     assert (client.name, client.has_logo, client.secrets[0].prefix) == ("", False, "")
     assert parsing.user_of({"id": "u", "username": "ada", "customClaims": None}).claims == ()
-    assert parsing.scim_provider_of({"id": "p", "endpoint": "e"}).token.reveal() == ""
+    assert parsing.scim_provider_of({"id": "p", "endpoint": "e"}).token is None

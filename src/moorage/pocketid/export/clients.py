@@ -47,7 +47,7 @@ def client_draft(client: Client, name: str, inventory: Inventory, refs: Refs) ->
 
 def _settings(client: Client) -> JsonObject:
     """Return the settings that also apply to metadata-document clients."""
-    return omit_empty(description=client.raw.get("description")) | _plain_settings(client, standard_only=False)
+    return omit_empty(description=client.raw.get("notes")) | _plain_settings(client, standard_only=False)
 
 
 def _plain_settings(client: Client, *, standard_only: bool) -> JsonObject:

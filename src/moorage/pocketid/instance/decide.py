@@ -92,7 +92,7 @@ def version_is_supported(state: InstanceState) -> Decision:
     lookup = state.probe
     if lookup is None or isinstance(lookup, ProbeFailure) or lookup.is_supported:
         return None
-    message = f"Pocket-ID {lookup.text} is not supported: the version must be at least 2.14.0 and below 3.0.0"
+    message = f"Pocket-ID {lookup.text} is not supported: the version must be at least 2.14.0 and below 4.0.0"
     return Waiting("UnsupportedVersion", message, after=state.resync)
 
 

@@ -18,6 +18,7 @@ from moorage.http.sessions import Sessions
 from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
 from moorage.pocketid.instance.workload.children import ENCRYPTION_KEY
+from moorage.pocketid.rest.caller import SharedState
 from moorage.pocketid.rest.client import PocketID
 from moorage.pocketid.rest.listings import Listing
 from moorage.pocketid.rest.memory_budget import MemoryBudget, ServerUsage
@@ -108,6 +109,7 @@ class ServerCache:
     restricted: dict[str, datetime | None] = field(default_factory=dict)
     issuers_checked: dict[str, datetime] = field(default_factory=dict)
     scale: ServerUsage = field(default_factory=lambda: MemoryBudget().of(""), repr=False)
+    shared: SharedState = field(default_factory=SharedState, repr=False)
     _claims_by_uid: dict[str, set[str]] = field(default_factory=dict, init=False, repr=False)
 
     def unsupported_features(self, version: Version | None, now: datetime) -> dict[Feature, datetime]:
@@ -201,7 +203,7 @@ def instance_info(instance: JsonObject) -> InstanceInfo:
         issuer=(declared_issuer(instance) or url).rstrip("/"),
         ready=serves and recorded,
         why=without_notice(ready.message) if ready is not None and recorded else "it has not been checked yet",
-        version=Version.of(status["version"]) if status.get("version") else None,
+        version=_recorded_version(instance),
         terminating=is_terminating(instance),
         min_spacing=(spec.get("OIDCClientRotation") or {}).get("minSpacing"),
         last_rotated=status.get("lastRotatedClientSecret"),
@@ -209,6 +211,11 @@ def instance_info(instance: JsonObject) -> InstanceInfo:
         verdict=health.verdict,
         is_down=health.is_failing and health.reason == "Unreachable",
     )
+
+
+def _recorded_version(instance: JsonObject) -> Version | None:
+    text = status_of(instance).get("version")
+    return Version.of(text) if text else None
 
 
 def _url(instance: JsonObject) -> str:
@@ -274,8 +281,9 @@ def build_client(ctx: ReconcileContext, instance: JsonObject) -> PocketID | Clie
     if own and certificate is None:
         return ClientUnavailable("the Secret that spec.tls names holds no certificate under tls.crt")
 
-    server = Server(url, SecretText(api_key), certificate, own)
-    return PocketID(ctx.http.calls, server, metrics.record_request, server_cache(ctx, url).scale)
+    cache = server_cache(ctx, url)
+    server = Server(url, SecretText(api_key), certificate, own, _recorded_version(instance))
+    return PocketID(ctx.http.calls, server, metrics.record_request, cache.scale, cache.shared)
 
 
 def _serves_tls(instance: JsonObject) -> bool:

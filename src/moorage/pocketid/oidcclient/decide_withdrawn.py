@@ -41,7 +41,7 @@ def narrow_settings(state: ClientState) -> Decision:
         return None
 
     changes = dict(_stricter_settings(state, client))
-    return UpdateClient(client.body(changes), tuple(changes)) if changes else None
+    return UpdateClient(changes) if changes else None
 
 
 def _stricter_settings(state: ClientState, client: Client) -> Iterator[tuple[str, Any]]:
@@ -66,7 +66,7 @@ def _stricter_settings(state: ClientState, client: Client) -> Iterator[tuple[str
         existing = client.federated_identities
         kept = [item for item in existing if any(same_identities([other], [item]) for other in declared)]
         if len(kept) < len(existing):
-            yield "credentials", {**client.body()["credentials"], "federatedIdentities": kept}
+            yield "credentials", {"federatedIdentities": kept}
 
 
 def _is_stricter(desired: int, current: int | None) -> bool:

@@ -96,11 +96,14 @@ class RefreshMetadata:
 
 @dataclass(frozen=True, slots=True)
 class UpdateClient:
-    """Replace the client's settings. `changes` names the fields that differ."""
+    """Change the client's settings. `body` has only the fields that differ."""
 
     body: JsonObject
-    changes: tuple[str, ...]
     part: Part = Part.CONFIG
+
+    @property
+    def changes(self) -> tuple[str, ...]:
+        return tuple(self.body)
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,23 +1,30 @@
 """REST operations on APIs, permissions and grants.
 
-The server silently drops unknown permissions and a public client's client access, so check its responses.
+Before 3.2, the server silently drops unknown permissions and a public client's client access, so check its responses.
+
+The built-in API, whose permissions are the server's own admin scopes, is left out of every result. Nothing can
+therefore adopt, export, grant or revoke it.
 """
 
 from collections.abc import Iterable
 from typing import Final
 
-from .models import Access, Api, Grant, Holder, Permission, audience
+from .caller import Caller
+from .dialect import ADMIN
+from .errors import NotFound
+from .models import BUILT_IN_API, Access, Api, Grant, Holder, Permission, audience
 from .pagination import NO_UNIQUE_COLUMN, Paged, list_all, pattern
 from .parsing import access_of, api_of, grant_of, holder_of, list_of
-from .requests import Call, Caller, quoted
+from .requests import Call, quoted
 
-_APIS: Final = "/api/apis"
+_APIS: Final = f"{ADMIN}/apis"
 
 
 class Apis(Caller):
     async def list_apis(self, search: str = "") -> tuple[Api, ...]:
         """List APIs. `search` is not an exact match."""
-        return await list_all(self, Paged("list_apis", _APIS, ("resource",), search), api_of)
+        found = await list_all(self, Paged("list_apis", _APIS, ("resource",), search), api_of)
+        return tuple(api for api in found if api.id != BUILT_IN_API)
 
     async def find_api_of(self, resource: str) -> Api | None:
         """Find the API with this audience, ignoring trailing slashes."""
@@ -35,8 +42,8 @@ class Apis(Caller):
         )
 
     async def update_api(self, id: str, name: str) -> Api:
-        """Rename an API. Its resource is immutable."""
-        return api_of(await self.request_json(Call("update_api", "PUT", _api(id), body={"name": name})))
+        """Rename an API."""
+        return api_of(await self._update("update_api", _api(id), {}, {"name": name}))
 
     async def delete_api(self, id: str) -> None:
         """Delete an API with its permissions and grants."""
@@ -58,7 +65,16 @@ class Apis(Caller):
         return tuple(row for row in rows if row.access.grants_anything)
 
     async def list_api_client_grants(self, client_id: str) -> tuple[Grant, ...]:
-        path = f"/api/api-access/{quoted(client_id)}/apis"
+        return tuple(grant for grant in await self._grants(client_id) if grant.api.id != BUILT_IN_API)
+
+    async def may_use_built_in_api(self, client_id: str) -> bool:
+        """Whether a client can get tokens that administer the server."""
+        if not (await self._dialect()).has_scopes:
+            return False
+        return any(grant.api.id == BUILT_IN_API for grant in await self._grants(client_id))
+
+    async def _grants(self, client_id: str) -> tuple[Grant, ...]:
+        path = f"{ADMIN}/api-access/{quoted(client_id)}/apis"
         found = await self.request_json(Call("list_api_client_grants", "GET", path))
         return tuple(grant_of(item) for item in list_of(f"GET {path}", found))
 
@@ -78,6 +94,8 @@ class Apis(Caller):
 
 
 def _api(id: str) -> str:
+    if id == BUILT_IN_API:
+        raise NotFound(f"API {id}", "it is Pocket-ID's built-in API, which Moorage does not manage")
     return f"{_APIS}/{quoted(id)}"
 
 

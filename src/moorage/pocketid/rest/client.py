@@ -7,24 +7,46 @@
 Methods return frozen values and raise `PocketIDError`, such as `NotFound` for an unknown ID.
 """
 
+from typing import Final
+from uuid import uuid4
+
 from .apis import Apis
+from .dialect import ADMIN
+from .errors import Forbidden, NotFound
 from .groups import Groups
 from .oidc_clients import Clients
-from .parsing import object_of
 from .requests import Call
 from .users import Users
-from .version import Version
+
+CLIENTS_WRITE: Final = "clients:write"
+_WRITE_SCOPES: Final = {
+    CLIENTS_WRITE: "clients",
+    "users:write": "users",
+    "groups:write": "user-groups",
+    "apis:write": "apis",
+}
+"""Each scope, with a collection whose objects it may change."""
 
 
 class PocketID(Clients, Apis, Groups, Users):
-    """A client for one server and API key."""
+    """A client for one server and credential."""
 
-    async def get_current_version(self) -> Version:
-        """Return the server's version. This is also the cheapest check that the key is valid."""
-        response = await self.request_json(Call("get_current_version", "GET", "/api/version/current"))
-        return Version.of(object_of("version", response, "currentVersion")["currentVersion"])
+    async def missing_write_scopes(self) -> tuple[str, ...]:
+        """Return the scopes that the credential lacks to change the objects that Moorage manages.
 
-    async def get_issuer(self) -> str:
-        """Return the issuer in the server's discovery document."""
-        response = await self.request_json(Call("get_issuer", "GET", "/.well-known/openid-configuration"))
-        return str(object_of("discovery document", response, "issuer")["issuer"])
+        No route tells a key its scopes. So this sends an empty patch for an object that cannot exist, which the server
+        refuses for a missing scope before it looks for the object.
+        """
+        if not (await self._dialect()).has_scopes:
+            return ()
+
+        missing = []
+        for scope, collection in _WRITE_SCOPES.items():
+            call = Call("check_scope", "PATCH", f"{ADMIN}/{collection}/{uuid4()}", body={}, read_only=True)
+            try:
+                await self.request(call)
+            except Forbidden:
+                missing.append(scope)
+            except NotFound:
+                continue
+        return tuple(missing)

@@ -3,9 +3,11 @@
 from dataclasses import replace
 from typing import Final
 
+from .caller import Caller
+from .dialect import ADMIN
 from .errors import Forbidden, InvalidResponse
 from .models import Group, User
-from .requests import Call, Caller
+from .requests import Call
 
 _PUBLIC: Final = "/api/application-configuration"
 
@@ -15,7 +17,7 @@ class Configuration(Caller):
 
     async def verifies_all_emails(self) -> bool:
         """Whether the server is configured to treat every email address as verified. False if the key may not ask."""
-        call = Call("get_application_configuration", "GET", f"{_PUBLIC}/all")
+        call = Call("get_application_configuration", "GET", f"{ADMIN}/application-configuration")
         try:
             return await self._setting(call, "emailsVerified") == "true"
         except Forbidden:  # the key lacks the scope config:read

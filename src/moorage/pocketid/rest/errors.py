@@ -47,6 +47,10 @@ class InvalidResponse(PocketIDError):
     """The response is not from Pocket-ID's API, such as a redirect or HTML."""
 
 
+class NoSuchRoute(InvalidResponse):
+    """The path is unknown (404 without a code), to the server or to a proxy. This says nothing about the object."""
+
+
 class TooLarge(InvalidResponse):
     """The response exceeds the raw or decoded size limit. A smaller page may work."""
 
@@ -60,7 +64,12 @@ class Unauthorized(PocketIDError):
 
 
 class Forbidden(PocketIDError):
-    """The key's owner lacks permission or is disabled, or the object is read-only (403)."""
+    """The key lacks permission, its owner is disabled, or the object is read-only (403).
+
+    `scope` is the missing scope, if the server names one.
+    """
+
+    scope = ""
 
 
 class NotFound(PocketIDError):
@@ -95,6 +104,10 @@ class LogoRefused(Refused):
     """A logo was rejected, but the rest of the write was committed."""
 
 
+class Unsupported(Refused):
+    """The request was not sent, because the server would have ignored a restriction in it."""
+
+
 class ServerFailed(PocketIDError):
     """A server error. A write may still have been applied."""
 
@@ -127,6 +140,7 @@ _REMEDIES: Final[Mapping[str, str]] = {
     "duplicate_claim": "remove the duplicate claim",
     "already_in_use": "another object in Pocket-ID uses this value: choose another one, or remove it there",
     "user_disabled": "enable the owner of the API key in Pocket-ID, or use another key",
+    "sudo_required": "Pocket-ID asks for a passkey, so do this on its admin page",
     "not_signed_in": "put a valid API key of an administrator in the Secret named by the instance's"
     " spec.external.apiKeySecretRef, or in --api-key-file if you gave a command that option",
 }
@@ -144,19 +158,25 @@ def error_of(
     """
     envelope = body if _is_envelope(body) else {}
     reason = _plain(envelope.get("code"), _CODE)
-    details = envelope.get("details") if isinstance(envelope.get("details"), Mapping) else {}
-    fields = _fields(details)
-    kind = _kind(status, reason, fields)
-    error = kind(
-        request, _message(status, reason, fields, redact(str(envelope.get("error") or ""), hidden)), status, reason
-    )
+    details = envelope["details"] if isinstance(envelope.get("details"), Mapping) else {}
+    scope = _plain(details.get("required_scope"), _CODE)
+
+    # Version 3 sends `errors` and `detail`, and version 2 the others.
+    fields = _fields(envelope.get("errors") or details.get("fields"))
+    text = redact(str(envelope.get("detail") or envelope.get("error") or ""), hidden)
+    if scope:
+        text = f"the instance's API key or client lacks the scope {scope}"
+
+    error = _kind(status, reason, fields)(request, _message(status, reason, fields, text), status, reason)
     match error:
         case Refused():
             error.fields = fields
+        case Forbidden():
+            error.scope = scope
         case RateLimited():
             error.retry_after = retry_after
         case AlreadyExists():
-            error.property = _plain(details.get("property"), _CODE) if isinstance(details, Mapping) else ""
+            error.property = _plain(details.get("property"), _CODE)
     return error
 
 
@@ -177,7 +197,7 @@ def _kind(status: int, reason: str, fields: tuple[FieldFault, ...]) -> type[Pock
     if known is not None:
         return known
     if not reason and status < 500 and status not in _WITHOUT_ENVELOPE:
-        return InvalidResponse
+        return NoSuchRoute if status == 404 else InvalidResponse
     if status == 404:
         return NotFound if reason.endswith("not_found") else InvalidResponse
     return _BY_STATUS.get(status, ServerFailed if status >= 500 else Refused)
@@ -195,8 +215,7 @@ def _message(status: int, reason: str, fields: tuple[FieldFault, ...], message: 
     return "; ".join(filter(None, (sentence, _REMEDIES.get(reason, ""))))
 
 
-def _fields(details: Any) -> tuple[FieldFault, ...]:
-    listed = details.get("fields") if isinstance(details, Mapping) else None
+def _fields(listed: Any) -> tuple[FieldFault, ...]:
     items = [item for item in listed if isinstance(item, Mapping)] if isinstance(listed, list) else []
     return tuple(
         FieldFault(_plain(item.get("field"), _FIELD) or "?", _plain(item.get("code"), _CODE) or "?") for item in items

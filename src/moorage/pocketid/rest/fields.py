@@ -48,8 +48,8 @@ Text = Annotated[str, BeforeValidator(_text), Field(default="")]
 OptionalText = Annotated[
     str | None, BeforeValidator(lambda value: value if isinstance(value, str) else None), Field(default=None)
 ]
-Token = Annotated[
-    SecretText, PlainValidator(lambda value: SecretText(_text(value))), Field(default="", validate_default=True)
+OptionalToken = Annotated[
+    SecretText | None, PlainValidator(lambda value: SecretText(_text(value))), Field(default=None)
 ]
 Flag = Annotated[bool, BeforeValidator(bool), Field(default=False)]
 Count = Annotated[int, BeforeValidator(lambda value: value if type(value) is int else 0), Field(default=0)]

@@ -4,12 +4,13 @@ from collections.abc import Iterable
 from typing import Final
 
 from .configuration import Configuration
+from .dialect import ADMIN
 from .models import Claim, Group, nfc
 from .pagination import Paged, list_all, pattern
 from .parsing import claims_of, group_of
 from .requests import Call, quoted
 
-_GROUPS: Final = "/api/user-groups"
+_GROUPS: Final = f"{ADMIN}/user-groups"
 
 
 class Groups(Configuration):
@@ -34,7 +35,8 @@ class Groups(Configuration):
 
     async def update_user_group(self, id: str, name: str, friendly_name: str) -> Group:
         """Rename a group. Raise `AlreadyExists` if the name is taken, or `Forbidden` for an LDAP group."""
-        return await self._group_from(Call("update_user_group", "PUT", _group(id), body=_write(name, friendly_name)))
+        response = await self._update("update_user_group", _group(id), {}, _write(name, friendly_name))
+        return await self._without_former_ldap_id(group_of(response))
 
     async def delete_user_group(self, id: str) -> None:
         """Delete a group. Clients restricted to it stay restricted."""
@@ -48,7 +50,7 @@ class Groups(Configuration):
     async def update_user_group_custom_claims(self, id: str, claims: Iterable[Claim]) -> tuple[Claim, ...]:
         """Replace all claims. A reserved or duplicate key raises `Refused` and writes nothing."""
         body = [{"key": item.key, "value": item.value} for item in claims]
-        path = f"/api/custom-claims/user-group/{quoted(id)}"
+        path = f"{ADMIN}/custom-claims/user-group/{quoted(id)}"
         return claims_of(await self.request_json(Call("update_user_group_custom_claims", "PUT", path, body=body)))
 
     async def _group_from(self, call: Call) -> Group:

@@ -2,19 +2,32 @@
 
 import copy
 import unicodedata
-from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from typing import Annotated, Any, Final
+from typing import Annotated, Final
 
-from pydantic import Field, SkipValidation
+from pydantic import AliasChoices, Field, SkipValidation
 
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 
-from .fields import Count, Flag, Ids, Items, ObjectIds, OptionalText, OptionalTime, Text, Time, Token, response_model
+from .fields import (
+    Count,
+    Flag,
+    Ids,
+    Items,
+    ObjectIds,
+    OptionalText,
+    OptionalTime,
+    OptionalToken,
+    Text,
+    Time,
+    response_model,
+)
 
 STATIC_KEY_OWNER: Final = "00000000-0000-0000-0000-000000000000"
-"""The user that owns the static API key. It appears in user lists."""
+"""The user that owns the static API key before version 3. It appears in user lists."""
+BUILT_IN_API: Final = "00000000-0000-0000-0000-000000000000"
+"""The API that stands for the server itself, since version 3."""
 SECRET_CAP: Final = 20
 """Maximum secrets per client, including expired ones."""
 CIMD: Final = "cimd"
@@ -40,10 +53,15 @@ def audience(resource: str) -> str:
     return resource.rstrip("/")
 
 
+def reserved_resources(app_url: str) -> frozenset[str]:
+    """The audiences that version 3 keeps for its built-in API, in lowercase. It does not start if an API has one."""
+    return frozenset(f"{audience(app_url).lower()}{path}" for path in ("/api", "/api/admin/mcp"))
+
+
 @response_model
 @dataclass(frozen=True, slots=True)
 class ClientSecret:
-    """A listed secret. `prefix` is its first four characters, or empty if an upgrade migrated it."""
+    """A listed secret. `prefix` is its first characters, or empty if an upgrade migrated it."""
 
     id: str
     prefix: Text = field(repr=False)
@@ -100,13 +118,13 @@ class Client:
     def group_ids(self) -> frozenset[str] | None:
         return None if self.groups is None else frozenset(item.id for item in self.groups)
 
-    def body(self, managed: Mapping[str, Any] | None = None) -> JsonObject:
-        """Build an update that changes only `managed`. Unknown fields are preserved and read-only ones omitted."""
+    def body(self) -> JsonObject:
+        """Build a replacement that changes nothing. Unknown fields are preserved and read-only ones omitted."""
         kept = {name: copy.deepcopy(value) for name, value in self.raw.items() if name not in _SERVER_OWNED}
         credentials = kept.get("credentials")
         if isinstance(credentials, dict):
             credentials.pop("secrets", None)
-        return kept | dict(managed or {})
+        return kept
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,7 +155,7 @@ class Group:
     created_at: OptionalTime
     user_count: Count
     users: ObjectIds
-    client_ids: Annotated[ObjectIds, Field(alias="allowedOidcClients")]
+    client_ids: Annotated[ObjectIds, Field(validation_alias=AliasChoices("allowedClients", "allowedOidcClients"))]
 
 
 @response_model
@@ -158,12 +176,10 @@ class User:
     ldap_id: Text
     raw: SkipValidation[JsonObject] = field(repr=False)
 
-    def body(self, managed: Mapping[str, Any] | None = None) -> JsonObject:
-        """Build an update that changes only `managed`. The server replaces the whole user."""
+    def body(self) -> JsonObject:
+        """Build a replacement that changes nothing."""
         owned = ("id", "customClaims", "userGroups", "ldapId")
-        return {name: copy.deepcopy(value) for name, value in self.raw.items() if name not in owned} | dict(
-            managed or {}
-        )
+        return {name: copy.deepcopy(value) for name, value in self.raw.items() if name not in owned}
 
 
 @response_model
@@ -229,9 +245,15 @@ class Holder:
 @response_model
 @dataclass(frozen=True, slots=True)
 class ScimProvider:
+    """A client's SCIM provider. `token` is None if the server does not return it, as since version 3."""
+
     id: str
     endpoint: str
-    token: Token
+    token: OptionalToken
+    has_token: Flag = False
+    disabled: Flag = False
+    skip_cert_verify: Flag = False
+    skip_groups: Flag = False
 
 
 @response_model

@@ -1,6 +1,6 @@
 """REST operations on OIDC clients and their secrets, groups, logos and SCIM providers."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from datetime import datetime
 from functools import partial
 from typing import Final, Literal
@@ -8,15 +8,18 @@ from typing import Final, Literal
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 
+from .caller import Caller
+from .dialect import ADMIN
 from .errors import InvalidResponse, NotFound
 from .models import Client, CreatedClient, CreatedSecret, ScimProvider
 from .pagination import NO_UNIQUE_COLUMN, Paged, list_all
 from .parsing import client_of, created_client_of, created_secret_of, scim_provider_of
-from .requests import Call, Caller, quoted, repeated
+from .requests import Call, quoted, repeated
 from .rows import Rows, client_size, truncate_client
+from .version import Feature
 
-_CLIENTS: Final = "/api/oidc/clients"
-_PROVIDERS: Final = "/api/scim/service-provider"
+_CLIENTS: Final = f"{ADMIN}/clients"
+_PROVIDERS: Final = f"{ADMIN}/scim/service-provider"
 _GROUP_RETRIES: Final = (0.15, 0.35)
 """Retry delays in seconds. On some databases, concurrent group updates fail with a 500."""
 Side = Literal["light", "dark"]
@@ -37,11 +40,14 @@ class Clients(Caller):
 
     async def create_oidc_client(self, write: JsonObject) -> CreatedClient:
         """Create a client. Raise `AlreadyExists` if the ID is taken. After `LogoRefused`, the client still exists."""
+        if write.get(Feature.DEVICE_CODE.member) is False:
+            await self._require(Feature.DEVICE_CODE)
+
         return created_client_of(await self.request_json(Call("create_oidc_client", "POST", _CLIENTS, body=write)))
 
-    async def update_oidc_client(self, id: str, write: JsonObject) -> Client:
-        """Replace the settings. Omitted fields are reset, except secrets and logos."""
-        return client_of(await self.request_json(Call("update_oidc_client", "PUT", _client(id), body=write)))
+    async def update_oidc_client(self, client: Client, changes: JsonObject) -> Client:
+        """Change some settings of a client."""
+        return client_of(await self._update("update_oidc_client", _client(client.id), client.body(), changes))
 
     async def delete_oidc_client(self, id: str) -> None:
         """Delete a client with its secrets, grants and SCIM providers."""
@@ -93,18 +99,32 @@ class Clients(Caller):
         except NotFound:
             return None
 
-    async def create_scim_service_provider(self, client_id: str, endpoint: str, token: SecretText) -> ScimProvider:
-        """Create a provider. The server allows duplicates, so check first."""
-        call = Call("create_scim_service_provider", "POST", _PROVIDERS, body=_provider(client_id, endpoint, token))
+    async def create_scim_service_provider(
+        self, client_id: str, endpoint: str, token: SecretText, flags: Mapping[Feature, bool] | None = None
+    ) -> ScimProvider:
+        """Create a provider. Before 3.5 the server allows duplicates, so check first."""
+        body = await self._provider(client_id, endpoint, token, flags or {})
+        call = Call("create_scim_service_provider", "POST", _PROVIDERS, body=body)
         return scim_provider_of(await self.request_json(call))
 
     async def update_scim_service_provider(
-        self, id: str, client_id: str, endpoint: str, token: SecretText
+        self, id: str, client_id: str, endpoint: str, token: SecretText, flags: Mapping[Feature, bool] | None = None
     ) -> ScimProvider:
-        """Replace a provider. An empty token clears the stored one."""
-        body = _provider(client_id, endpoint, token)
-        call = Call("update_scim_service_provider", "PUT", f"{_PROVIDERS}/{quoted(id)}", body=body)
-        return scim_provider_of(await self.request_json(call))
+        """Change a provider. An empty token clears the stored one, and flags that are not given stay as they are."""
+        body = await self._provider(client_id, endpoint, token, flags or {})
+        path = f"{_PROVIDERS}/{quoted(id)}"
+        return scim_provider_of(await self._update("update_scim_service_provider", path, {}, body))
+
+    async def _provider(
+        self, client_id: str, endpoint: str, token: SecretText, flags: Mapping[Feature, bool]
+    ) -> JsonObject:
+        body: JsonObject = {"clientId": client_id, "endpoint": endpoint, "token": token.reveal()}
+        for feature, is_set in flags.items():
+            if is_set:
+                await self._require(feature)
+            if await self.supports(feature):
+                body[feature.member] = is_set
+        return body
 
     async def delete_scim_service_provider(self, id: str) -> None:
         await self.request_json(Call("delete_scim_service_provider", "DELETE", f"{_PROVIDERS}/{quoted(id)}"))
@@ -112,7 +132,3 @@ class Clients(Caller):
 
 def _client(id: str) -> str:
     return f"{_CLIENTS}/{quoted(id)}"
-
-
-def _provider(client_id: str, endpoint: str, token: SecretText) -> JsonObject:
-    return {"oidcClientId": client_id, "endpoint": endpoint, "token": token.reveal()}

@@ -14,13 +14,12 @@ from dataclasses import dataclass
 from itertools import cycle, islice
 from typing import Any, Final
 
-from moorage.core.secret import SecretText
-
+from .caller import Caller
 from .errors import InvalidResponse, TooLarge, Unreachable
 from .json_size import decoded_size
 from .listings import Identified
 from .parsing import list_of, object_of
-from .requests import Call, Caller
+from .requests import Authorization, Call
 from .rows import Rows
 
 PAGE_LIMIT: Final = 1000
@@ -42,7 +41,7 @@ class Paged:
     path: str
     sort: tuple[str, ...]
     search: str = ""
-    session: SecretText | None = None
+    session: Authorization | None = None
     discard: str = ""
 
     @property

@@ -60,6 +60,9 @@ def list_of(what: str, items: Any) -> list[Any]:
 def client_of(body: Any) -> Client:
     raw = object_of("client", body).copy()
     raw.pop(_CREATED_SECRET, None)
+    if "description" in raw:  # the name before version 3
+        raw["notes"] = raw.pop("description")
+
     credentials = object_of("credentials", raw.get("credentials") or {})
     client = _parse(Client, {**raw, "secrets": credentials.get("secrets"), "raw": raw, "whole": True})
     return client if client.groups is None else replace(client, group_count=len(client.groups))
@@ -70,7 +73,7 @@ def created_client_of(response: Any) -> CreatedClient:
     client = client_of(response)
     created = response.get(_CREATED_SECRET)
     if isinstance(created, str) and created:
-        held = [item for item in client.secrets if item.prefix == created[:4]]
+        held = [item for item in client.secrets if item.prefix and created.startswith(item.prefix)]
         return CreatedClient(client, CreatedSecret(held[0], SecretText(created)) if len(held) == 1 else None)
     return CreatedClient(
         client, created_secret_of(created) if isinstance(created, dict) and created.get("secret") else None

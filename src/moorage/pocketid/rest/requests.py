@@ -1,26 +1,24 @@
-"""Authenticated requests to a Pocket-ID server.
+"""Send requests to a Pocket-ID server, and raise its errors.
 
-The API key is sent only to the server's URL, and redirects are not followed. Responses are limited in both encoded and
+Credentials are sent only to the server's URL, and redirects are not followed. Responses are limited in both encoded and
 decoded size. Error messages never contain secrets or submitted values.
 """
 
 import asyncio
 import base64
-import os
 import ssl
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
-from functools import cached_property, lru_cache
+from functools import lru_cache
 from http.cookies import CookieError, SimpleCookie
 from typing import Any, Final, Literal
 from urllib.parse import quote, urlencode
 
 from moorage.core import json as wire
 from moorage.core.backoff import parse_retry_after
-from moorage.core.digest import concealed_digest
 from moorage.core.remote_errors import redact
 from moorage.core.secret import SecretText
 from moorage.core.urls import host_port, is_http_url
@@ -28,15 +26,13 @@ from moorage.http import client as calls
 from moorage.http.errors import ConnectError, HttpError, ResponseTooLarge, TlsError
 from moorage.http.ssrf import UnusableRoots, trust
 
-from .errors import ECHO_LENGTH, InvalidResponse, NotFound, ServerFailed, TooLarge, Unauthorized, Unreachable, error_of
+from .errors import ECHO_LENGTH, InvalidResponse, NotFound, ServerFailed, TooLarge, Unreachable, error_of
 from .json_size import MAX_DECODED_SIZE, decoded_size
-from .memory_budget import MemoryBudget, ServerUsage
+from .version import Version
 
-_DIGEST_KEY: Final = os.urandom(32)
+_FORM: Final = "application/x-www-form-urlencoded"
 TIMEOUT: Final = 30.0
 """Seconds per request. A write with a logo waits up to 15 s for the server to download it."""
-FIRST_USE: Final = 0.2
-"""Seconds before retrying a rejected key. A static key's first use creates its user, and concurrent requests fail."""
 
 type Params = list[tuple[str, str]]
 Result = Literal["success", "not_found", "error"]
@@ -45,22 +41,51 @@ type Observer = Callable[[str, Result, float], None]
 
 
 @dataclass(frozen=True, slots=True)
+class ClientCredentials:
+    """A confidential client that holds scopes of the built-in API."""
+
+    id: str
+    secret: SecretText
+
+
+@dataclass(frozen=True, slots=True)
 class Server:
-    """A Pocket-ID's URL (without `/api`) and API key.
+    """A Pocket-ID's URL (without `/api`), and an API key or a client. Without a `version`, the server is asked.
 
     Certificates are always verified. `ca` (PEM) replaces the system's CAs. `any_name` skips the host name check, for
     when `ca` is the server's own certificate.
     """
 
     url: str
-    api_key: SecretText
+    credential: SecretText | ClientCredentials
     ca: bytes | None = field(default=None, repr=False)
     any_name: bool = False
+    version: Version | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Authorization:
+    """A request header whose value is `prefix` followed by a secret."""
+
+    header: str
+    secret: SecretText
+    prefix: str = ""
+
+    @classmethod
+    def bearer(cls, token: SecretText) -> Authorization:
+        return cls("Authorization", token, "Bearer ")
 
 
 @dataclass(frozen=True, slots=True)
 class Call:
-    """One request. `shown` replaces a secret path in messages; `session` is sent instead of the API key."""
+    """One request.
+
+    Args:
+        shown: replaces a secret path in messages.
+        session: a user's session, which is sent instead of the server's credential.
+        is_form: whether the body is sent as a form instead of JSON.
+        read_only: whether it changes no object, although its method could.
+    """
 
     operation: str
     method: str
@@ -68,7 +93,9 @@ class Call:
     params: Params | None = None
     body: Any = field(default=None, repr=False)
     shown: str = ""
-    session: SecretText | None = None
+    session: Authorization | None = None
+    is_form: bool = False
+    read_only: bool = False
 
     @property
     def request(self) -> str:
@@ -97,24 +124,13 @@ class RestResponse:
         return found
 
 
-class Caller:
-    """Sends requests with one API key. It is cheap to create, because `http` owns the connections.
+class Transport:
+    """Sends requests exactly as given. It is cheap to create, because `http` owns the connections."""
 
-    `scale` tracks the memory used by this server's lists. Without it, usage is not shared with other callers.
-    """
-
-    def __init__(
-        self,
-        http: calls.Calls,
-        server: Server,
-        observer: Observer = lambda _operation, _result, _seconds: None,
-        scale: ServerUsage | None = None,
-    ) -> None:
+    def __init__(self, http: calls.Calls, server: Server, observer: Observer) -> None:
         self._http = http
         self._server = server
         self._observer = observer
-        self.scale = MemoryBudget().of(server.url) if scale is None else scale
-        self._accepted = False
         self.calls: Counter[str] = Counter()
         """Request counts by operation."""
         self.date: datetime | None = None
@@ -125,35 +141,14 @@ class Caller:
         """The server's URL, without a trailing slash."""
         return self._server.url.rstrip("/")
 
-    @cached_property
-    def reader(self) -> str:
-        """A digest that identifies the API key. It differs between processes."""
-        return concealed_digest(self._server.api_key.reveal(), _DIGEST_KEY)
-
-    async def request_json(self, call: Call) -> Any:
-        """Send a request and return its decoded JSON, or None for an empty body. Raises PocketIDError."""
-        return (await self.request(call)).body
-
-    async def request(self, call: Call) -> RestResponse:
-        """Send a request and return the whole response. Raises PocketIDError."""
-        try:
-            response = await self._attempt(call)
-        except Unauthorized:
-            if self._accepted or call.session is not None:
-                raise
-            await asyncio.sleep(FIRST_USE)
-            response = await self._attempt(call)
-        self._accepted = True
-        return response
-
-    async def _attempt(self, call: Call) -> RestResponse:
+    async def _attempt(self, call: Call, authorization: Authorization | None) -> RestResponse:
         self.calls[call.operation] += 1
         clock = asyncio.get_running_loop().time
         begun = clock()
         result: Result = "error"
         try:
-            response = await self._send(call)
-            self._raise_for_status(call, response)
+            response = await self._send(call, authorization)
+            self._raise_for_status(call, authorization, response)
             result = "success"
             return response
         except NotFound:
@@ -162,10 +157,11 @@ class Caller:
         finally:
             self._observer(call.operation, result, clock() - begun)
 
-    def _raise_for_status(self, call: Call, response: RestResponse) -> None:
+    def _raise_for_status(self, call: Call, authorization: Authorization | None, response: RestResponse) -> None:
         if response.status >= 400:
             wait = parse_retry_after(response.headers.get("retry-after"), datetime.now(UTC)) or 0.0
-            raise error_of(call.request, response.status, response.body, hidden=self._hidden(call), retry_after=wait)
+            hidden = _hidden(call, authorization)
+            raise error_of(call.request, response.status, response.body, hidden=hidden, retry_after=wait)
         if response.status >= 300:
             raise InvalidResponse(
                 call.request, f"the server responded with a redirect ({response.status})", response.status
@@ -173,17 +169,17 @@ class Caller:
         if response.status != 204 and response.body is None:
             raise InvalidResponse(call.request, f"the response ({response.status}) is not JSON", response.status)
 
-    async def _send(self, call: Call) -> RestResponse:
+    async def _send(self, call: Call, authorization: Authorization | None) -> RestResponse:
         server = self._http_server(call)
         try:
-            response = await server.send(self._request(call), TIMEOUT)
+            response = await server.send(_request(call, authorization), TIMEOUT)
         except TimeoutError:
             raise Unreachable(call.request, "Pocket-ID did not answer in time") from None
         except ResponseTooLarge as error:
             raise TooLarge(call.request, str(error), error.status) from None
         except HttpError as error:
             where = host_port(server.host, server.port)
-            raise Unreachable(call.request, redact(_cause(error, where), self._hidden(call))) from None
+            raise Unreachable(call.request, redact(_cause(error, where), _hidden(call, authorization))) from None
         self.date = _parse_date(response.headers.get("date") or "") or self.date
         weight = decoded_size(response.body)
         if weight > MAX_DECODED_SIZE:
@@ -200,28 +196,37 @@ class Caller:
         ca = self._server.ca
         return self._http.server(self.url, None if ca is None else _trusted(ca, self._server.any_name))
 
-    def _request(self, call: Call) -> calls.Call:
-        # The path is left unchanged, since encoding it again would alter IDs.
-        target = f"{call.path}?{urlencode(call.params)}" if call.params else call.path
-        return calls.Call(
-            call.method, target, self._headers(call), None if call.body is None else wire.dumps(call.body)
+
+def _request(call: Call, authorization: Authorization | None) -> calls.Call:
+    # The path is left unchanged, since encoding it again would alter IDs.
+    target = f"{call.path}?{urlencode(call.params)}" if call.params else call.path
+    headers = _headers(authorization)
+
+    if call.is_form:
+        form = urlencode(call.body).encode()
+        return calls.Call(call.method, target, headers, form, call.read_only, content_type=_FORM)
+    return calls.Call(
+        call.method, target, headers, None if call.body is None else wire.dumps(call.body), call.read_only
+    )
+
+
+def _headers(authorization: Authorization | None) -> tuple[tuple[str, str], ...]:
+    if authorization is None:
+        return ()
+
+    if not _sendable(authorization.secret.reveal()):
+        raise InvalidResponse(
+            "API key of the Pocket-ID",
+            "it is empty or contains characters that are invalid in a header, such as a line end;"
+            " store only the key in the instance's Secret",
         )
+    return ((authorization.header, authorization.prefix + authorization.secret.reveal()),)
 
-    def _headers(self, call: Call) -> tuple[tuple[str, str], ...]:
-        if not _sendable(self._server.api_key.reveal()):
-            raise InvalidResponse(
-                "API key of the Pocket-ID",
-                "it is empty or contains characters that are invalid in a header, such as a line end;"
-                " store only the key in the instance's Secret",
-            )
-        if call.session is not None:
-            return (("Authorization", f"Bearer {call.session.reveal()}"),)
-        return (("X-API-Key", self._server.api_key.reveal()),)
 
-    def _hidden(self, call: Call) -> set[str]:
-        """Return the values to redact: the key, the session and all longer strings in the request."""
-        secrets = {self._server.api_key.reveal(), call.session.reveal() if call.session else ""}
-        return secrets | {text for text in _texts(call.body) if len(text) >= ECHO_LENGTH}
+def _hidden(call: Call, authorization: Authorization | None) -> set[str]:
+    """Return the values to redact: the key or session, and all longer strings in the request."""
+    hidden = {text for text in _texts(call.body) if len(text) >= ECHO_LENGTH}
+    return hidden if authorization is None else {authorization.secret.reveal(), *hidden}
 
 
 async def repeated(waits: tuple[float, ...], attempt: Callable[[], Any]) -> Any:

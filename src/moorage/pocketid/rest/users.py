@@ -13,15 +13,18 @@ from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 
 from .configuration import Configuration
+from .dialect import ADMIN
 from .errors import InvalidResponse
 from .models import ApiKey, Claim, CreatedApiKey, User
 from .pagination import NO_UNIQUE_COLUMN, Paged, list_all, pattern
 from .parsing import api_key_of, claims_of, created_api_key_of, object_of, user_of
-from .requests import Call, quoted
+from .requests import Authorization, Call, quoted
 
-_USERS: Final = "/api/users"
+_USERS: Final = f"{ADMIN}/users"
 _KEYS: Final = "/api/api-keys"
-_COOKIES: Final = ("__Host-access_token", "access_token")
+_EXCHANGE: Final = "/api/one-time-access-token"
+_COOKIES: Final = ("__Host-session_token", "session_token", "__Host-access_token", "access_token")
+"""The names of a session's cookie. They depend on the version, and on whether the server's URL uses TLS."""
 _LOGIN: Final = timedelta(minutes=1)
 
 
@@ -46,9 +49,10 @@ class Users(Configuration):
         """Create a user. A taken username or email raises `AlreadyExists`, but a taken ID raises `ServerFailed`."""
         return await self._user_from(Call("create_user", "POST", _USERS, body=write))
 
-    async def update_user(self, id: str, write: JsonObject) -> User:
-        """Replace a user, resetting omitted fields. For an LDAP user, the server stores only the locale."""
-        return await self._user_from(Call("update_user", "PUT", _user(id), body=write))
+    async def update_user(self, user: User, changes: JsonObject) -> User:
+        """Change some fields of a user. For an LDAP user, the server stores only the locale."""
+        response = await self._update("update_user", _user(user.id), user.body(), changes)
+        return await self._without_former_ldap_id(user_of(response))
 
     async def has_users(self) -> bool:
         """Whether the server has a user. Until then, it lets anyone sign up as its administrator."""
@@ -67,7 +71,7 @@ class Users(Configuration):
     async def update_user_custom_claims(self, id: str, claims: Iterable[Claim]) -> tuple[Claim, ...]:
         """Replace all claims. A reserved or duplicate key raises `Refused` and writes nothing."""
         body = [{"key": item.key, "value": item.value} for item in claims]
-        path = f"/api/custom-claims/user/{quoted(id)}"
+        path = f"{ADMIN}/custom-claims/user/{quoted(id)}"
         return claims_of(await self.request_json(Call("update_user_custom_claims", "PUT", path, body=body)))
 
     async def create_one_time_access_token(self, id: str, life: timedelta) -> SecretText:
@@ -97,10 +101,10 @@ class Users(Configuration):
         return await self._without_former_ldap_id(user_of(await self.request_json(call)))
 
     @cached_property
-    def _sessions(self) -> dict[str, SecretText]:
+    def _sessions(self) -> dict[str, Authorization]:
         return {}
 
-    async def _session_of(self, id: str) -> SecretText:
+    async def _session_of(self, id: str) -> Authorization:
         """Return the user's session, logging in only if there is none yet.
 
         The server allows one login per ten seconds, so a second login would fail every reconcile.
@@ -109,15 +113,22 @@ class Users(Configuration):
             self._sessions[id] = await self._logged_in(id)
         return self._sessions[id]
 
-    async def _logged_in(self, id: str) -> SecretText:
-        code = await self.create_one_time_access_token(id, _LOGIN)
-        path = "/api/one-time-access-token/"
-        call = Call("exchange_one_time_access_token", "POST", path + quoted(code.reveal()), shown=f"{path}***")
-        response = await self.request(call)
-        found = next((response.cookies[name] for name in _COOKIES if response.cookies.get(name)), "")
-        if not found:
+    async def _logged_in(self, id: str) -> Authorization:
+        code = (await self.create_one_time_access_token(id, _LOGIN)).reveal()
+        uses_cookie = (await self._dialect()).uses_session_cookie
+        operation = "exchange_one_time_access_token"
+        if uses_cookie:
+            call = Call(operation, "POST", _EXCHANGE, body={"token": code})
+        else:
+            call = Call(operation, "POST", f"{_EXCHANGE}/{quoted(code)}", shown=f"{_EXCHANGE}/***")
+
+        cookies = (await self.request(call)).cookies
+        name = next((name for name in _COOKIES if cookies.get(name)), None)
+        if name is None:
             raise InvalidResponse(call.request, "the response contains no session")
-        return SecretText(found)
+
+        token = SecretText(cookies[name])
+        return Authorization("Cookie", token, f"{name}=") if uses_cookie else Authorization.bearer(token)
 
 
 def _user(id: str) -> str:

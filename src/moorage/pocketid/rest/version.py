@@ -11,7 +11,7 @@ _VERSION: Final = re.compile(r"v?(\d{1,6})\.(\d{1,6})(?:\.(\d{1,6}))?(?:[-+].*)?
 _MAJOR_TAG: Final = re.compile(r"v(\d{1,6})(?:-.*)?")
 OLDEST: Final = (2, 14, 0)
 """The first version with multiple secrets per client."""
-TOO_NEW: Final = (3, 0, 0)
+TOO_NEW: Final = (4, 0, 0)
 UNSUPPORTED_TTL: Final = timedelta(hours=1)
 """How long an ignored field overrides what the version implies."""
 _WRITE_ONLY: Final = frozenset({"logoUrl", "darkLogoUrl"})
@@ -22,6 +22,12 @@ class Feature(Enum):
 
     PUBLIC_KEYS = ("publicKeys", (2, 15, 0))
     BACKCHANNEL_LOGOUT = ("backchannelLogoutURL", (2, 17, 0))
+    DEVICE_CODE = ("deviceCodeEnabled", (3, 0, 0))
+    TOKEN_SIGNING_ALG = ("tokenSigningAlg", (3, 0, 0))
+    SCIM_DISABLED = ("disabled", (3, 0, 0))
+    SCIM_SKIP_CERT_VERIFY = ("skipCertVerify", (3, 0, 0))
+    SCIM_SKIP_GROUPS = ("skipGroups", (3, 2, 0))
+    KEY_SCOPES = ("scopes", (3, 0, 0))
 
     @property
     def member(self) -> str:
@@ -30,6 +36,11 @@ class Feature(Enum):
     @property
     def since(self) -> tuple[int, int, int]:
         return self.value[1]
+
+    @property
+    def release(self) -> str:
+        """The first version as users write it, such as `3.2`."""
+        return ".".join(map(str, self.since[:2]))
 
 
 class Support(Enum):
@@ -54,10 +65,10 @@ class Version:
 
     @classmethod
     def of_image(cls, image: str) -> Version:
-        """Read an image's tag. `v3` counts as 3.0.0, while `v2` may be any supported version."""
+        """Read an image's tag. `v3` counts as 3.0.0, while `v2` may be any supported release of version 2."""
         tag = tag_of(image)
         major = _MAJOR_TAG.fullmatch(tag)
-        if major and not OLDEST[0] <= int(major[1]) < TOO_NEW[0]:
+        if major and int(major[1]) != OLDEST[0]:
             return cls(tag[:64], (int(major[1]), 0, 0))
         return cls.of(tag)
 

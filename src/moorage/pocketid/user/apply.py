@@ -47,13 +47,13 @@ async def _apply_plan(ctx: ReconcileContext, state: UserState, plan: Plan) -> Us
             state = await create_object(ctx, EXTERNAL_KIND, state, partial(_create, state, client, plan))
             # Another resource may have just created the user. That is a conflict, and no adoption to be unblocked.
             return state if state.created else replace(state, conflict=conflict_message(ctx, state, EXTERNAL_KIND))
-        case Update(id, members):
+        case Update(_, members):
             assert state.found is not None
-            body = state.found.body(state.managed)
+            body = dict(state.managed)
             if "email" in members and body["email"].lower() != (state.found.email or "").lower():
                 # The server trusts the flag that an administrator sends, even when the address changes.
                 body["emailVerified"] = await client.verifies_all_emails()
-            updated = await client.update_user(id, body)
+            updated = await client.update_user(state.found, body)
             result = replace(updated, claims=state.found.claims)  # the response omits the claims
             return record_update(
                 EXTERNAL_KIND, state, users, result, f"set {', '.join(members)} of user {result.username!r}"

@@ -74,7 +74,7 @@ async def _push(ctx: ReconcileContext, state: ClientState, remote: PocketID, pla
     cache = server_cache(ctx, remote.url)
     field = "logoUrl" if plan.side == "light" else "darkLogoUrl"
     try:
-        client = await remote.update_oidc_client(state.found.id, state.found.body({field: plan.url}))
+        client = await remote.update_oidc_client(state.found, {field: plan.url})
     except LogoRefused as error:
         cache.refused[plan.url] = state.now + REFUSED_FOR
         event = Event(

@@ -160,11 +160,12 @@ def _with_first_secret(state: ClientState, created: CreatedSecret | None) -> Cli
 
 async def _update(state: ClientState, remote: PocketID, cache: ServerCache, plan: UpdateClient) -> ClientState:
     before = state.found
-    client = await remote.update_oidc_client(_id(state), plan.body)
+    assert before is not None
+    client = await remote.update_oidc_client(before, plan.body)
     cache.clients.note(client)
     metrics.record_operation(KIND.kind, "updated")
     state = _record_unsupported(state, cache, plan, client).with_client(client, dirty=True)
-    if before is not None and before.is_group_restricted and not client.is_group_restricted:
+    if before.is_group_restricted and not client.is_group_restricted:
         state = state.with_events(
             Event("Warning", "ClientOpened", "no groups are listed any more: all users may use the client")
         )

@@ -14,7 +14,7 @@ from moorage.pocketid.oidcclient.state import ClientState, Found
 from moorage.pocketid.rest.version import UNSUPPORTED_TTL, Feature, Support
 from moorage.pocketid.restrictions import RESTRICTION_KEPT
 
-from .desired import differing, supports, unsent, update_body
+from .desired import differing, managed_fields, supports, unsent
 from .restrictions import consent_of, kept_restrictions
 
 OPENING: Final = "Opening"
@@ -85,10 +85,9 @@ def settings_are_current(state: ClientState) -> Decision:
         changes = tuple(name for name in changes if name != "isGroupRestricted")
     if not changes:
         return None
-    body = update_body(state, client)
-    if "isGroupRestricted" not in changes:
-        body["isGroupRestricted"] = client.is_group_restricted
-    plan = UpdateClient(body, changes)
+
+    managed = managed_fields(state, client)
+    plan = UpdateClient({name: managed[name] for name in changes})
     if any(isinstance(item, UpdateClient) and item.changes == changes for item in state.done):
         return _not_applied(", ".join(changes), Part.CONFIG, state)
     return plan

@@ -22,7 +22,7 @@ from .restrictions import API_NAMES, kept_restrictions, replay_protection_of
 _ID_NAMESPACE: Final = UUID("6f1dc4f5-55c7-4c8e-9d53-7d2a6f0b9a41")
 """Must never change: derived IDs prove ownership."""
 _EMPTY: Final[Mapping[str, Any]] = {
-    "description": "",
+    "notes": "",
     "callbackURLs": [],
     "logoutCallbackURLs": [],
     **{setting.api_name: setting.empty for setting in SETTINGS},
@@ -34,7 +34,7 @@ def managed_fields(state: ClientState, client: Client | None = None) -> JsonObje
     """Return the managed fields by JSON name. `client` is None for a create."""
     spec = state.client.spec
     fields: JsonObject = {
-        "description": nfc(spec.description or ""),
+        "notes": nfc(spec.description or ""),
         **_plain_settings(state, standard_only=False),
     }
     if state.groups.restricted is not None:
@@ -172,13 +172,3 @@ def differing(state: ClientState, client: Client) -> tuple[str, ...]:
     if "credentials" in found and same_identities(_identities(state, client), client.federated_identities):
         found.remove("credentials")
     return tuple(found)
-
-
-def update_body(state: ClientState, client: Client) -> JsonObject:
-    """Overlay the managed fields on the server's object."""
-    managed = managed_fields(state, client)
-    credentials = managed.pop("credentials", None)
-    body = client.body(managed)
-    if credentials is not None:
-        body["credentials"] = {**(body.get("credentials") or {}), **credentials}
-    return body
