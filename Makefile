@@ -184,7 +184,8 @@ lock: .tools/bin/uv  ## update the lock files (UPGRADE=1 takes the newest allowe
 	@$(COMPILE_OWN) pyproject.toml --group dev -o locks/dev.txt
 	@$(COMPILE_OWN) pyproject.toml --group dev --group bench --constraint locks/dev.txt -o locks/bench.txt
 	@$(COMPILE_OWN) pyproject.toml --group image --no-emit-package uv --constraint locks/dev.txt -o locks/image.txt
-	@$(COMPILE_OWN) --group soak --constraint locks/dev.txt -o locks/soak.txt
+	@# Schemathesis needs an older jsonschema-rs than the other tests use.
+	@grep -oP '^(?!jsonschema-rs=)\S+==\S+' locks/dev.txt | $(COMPILE_OWN) --group soak --constraint - -o locks/soak.txt
 	@$(COMPILE_OWN) --group mutants --constraint locks/dev.txt -o locks/mutants.txt
 	@$(COMPILE_OPENSTACK) --group glance -o locks/glance.txt
 	@$(COMPILE_OPENSTACK) --group heat -o locks/heat.txt

@@ -1,6 +1,6 @@
 """`python -m tests.fakes.pocketid`: print the URL on the first line, then serve until signalled.
 
-The API key is read from FAKE_POCKETID_API_KEY.
+The API key is read from FAKE_POCKETID_API_KEY. It exits with an error if an exchange violated the OpenAPI document.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ import signal
 import sys
 
 from .fake import API_KEY, Fake
+from .openapi import VIOLATIONS
 from .server import serving
 from .versions import DEFAULT_VERSION
 
@@ -44,3 +45,4 @@ async def _main(options: argparse.Namespace) -> None:
 
 if __name__ == "__main__":
     asyncio.run(_main(_options()))
+    sys.exit("\n".join(VIOLATIONS) or None)

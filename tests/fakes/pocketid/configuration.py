@@ -144,7 +144,7 @@ def read_public(call: Call) -> Response:
 def read_all(call: Call) -> Response:
     items = _serialized(call)
     if call.fake.level >= V3:
-        items = [item | {"isPublic": item["key"] in PUBLIC} for item in items]
+        items = [item | {"isPublic": item["key"] in PUBLIC, "envOverride": False} for item in items]
     return json_response(items)
 
 

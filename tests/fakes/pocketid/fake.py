@@ -83,6 +83,10 @@ class Fake:
         self.ui_config_disabled = False
         self.insecure_callbacks = self.level < V3
         """ALLOW_INSECURE_CALLBACK_URLS, whose default changed in 3.0."""
+        self.checks_openapi = True
+        """A test that sends wrong requests on purpose turns this off."""
+        self.migrated = False
+        """Whether an upgrade has crossed to version 3."""
         self.web_ui = True
         """Whether the build has the web UI, as every release does. It answers requests that have no route."""
         self.logos: dict[str, str] = {}
@@ -113,7 +117,7 @@ class Fake:
         self.serialize.level = self.level
 
         if before < V3 <= self.level:
-            self.insecure_callbacks = False
+            self.migrated, self.insecure_callbacks = True, False
             migrate(self)
             check_start(self)
 

@@ -65,6 +65,8 @@ def _account(level: Level) -> list[Route]:
 def _admin(level: Level) -> list[Route]:
     """The administrative routes. `UPDATE` stands for PUT and, since 3.0, PATCH."""
     syncing = "clients:write users:read groups:read" if level >= (3, 3) else "clients:write"
+    previewing = "clients:read users:read" if level >= (3, 5) else "users:read"
+    assigning = "groups:write clients:write" if level >= (3, 5) else "groups:write"
     rows: list[tuple[str, str, Handler, str]] = [
         ("UPDATE", "application-configuration", configuration.replace, "config:write"),
         ("GET", "clients", clients.list_all, "clients:read"),
@@ -79,7 +81,7 @@ def _admin(level: Level) -> list[Route]:
         ("DELETE", "clients/{id}/secrets/{sid}", secrets.delete, "clients:write"),
         ("POST", "clients/{id}/logo", logos.upload, "clients:write"),
         ("DELETE", "clients/{id}/logo", logos.delete, "clients:write"),
-        ("GET", "clients/{id}/preview/{u}", logins.preview, "clients:read users:read"),
+        ("GET", "clients/{id}/preview/{u}", logins.preview, previewing),
         ("GET", "clients/{id}/scim-service-provider", scim.read_of_client, "clients:read"),
         ("POST", "scim/service-provider", scim.create, syncing),
         ("UPDATE", "scim/service-provider/{id}", scim.update, syncing),
@@ -120,7 +122,7 @@ def _admin(level: Level) -> list[Route]:
     else:
         rows += [
             ("GET", "application-configuration", configuration.read_all, "config:read"),
-            ("PUT", "user-groups/{id}/allowed-clients", groups.set_clients, "groups:write clients:write"),
+            ("PUT", "user-groups/{id}/allowed-clients", groups.set_clients, assigning),
         ]
         for target in ("custom-scopes", "claim-mapping-policies"):
             rows += [

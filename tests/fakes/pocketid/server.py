@@ -22,6 +22,7 @@ from .exchange import Call, Request, Response, json_response
 from .fake import Fake
 from .faults import Fault
 from .model import new_id
+from .openapi import VIOLATIONS, document_of
 from .parsing import ApiError
 from .routes import Route, route_of
 from .versions import V3, target_of
@@ -37,14 +38,33 @@ async def handle_request(fake: Fake, request: Request) -> tuple[Response, Fault 
 
     fault = fake.faults.match(request)
     caller = identify(fake, request)
-    route = route_of(fake.level, request.method, request.path)
+    level = fake.level
+    route = route_of(level, request.method, request.path)
     if fault is not None and fault.kind == "drop_before":
         response = NO_ROUTE
     else:
         response = await _guarded(fake, request, route, caller, fault)
 
     fake.journal.note(request, target_of(route[0].template) if route else "", caller.kind, response.status)
+    if level == fake.level >= V3:
+        replaced = fault is not None and fault.kind in ("drop_before", "page", "redirect")
+        _check_exchange(fake, request, caller, None if replaced else response)
     return response, fault
+
+
+def _check_exchange(fake: Fake, request: Request, caller: Principal, response: Response | None) -> None:
+    """Record how an exchange departs from the OpenAPI document."""
+    document = document_of(fake.level)
+    if document is None or not fake.checks_openapi:
+        return
+
+    # Nobody can know of an upgrade before a request fails.
+    failed = response is None or response.status >= 400
+    if fake.migrated and failed and route_of((2, 19), request.method, request.path):
+        return
+
+    found = document.violations(request, caller, response)
+    VIOLATIONS.extend(f"{request.method} {request.path} on {fake.version}: {text}" for text in found)
 
 
 async def _guarded(
