@@ -77,6 +77,10 @@ spec:
                       type: string
                       description: What the permission allows.
                       maxLength: 500
+                    icon:
+                      type: string
+                      description: Name of its icon on the consent page. If omitted, the icon stays. Needs Pocket-ID 3.
+                      maxLength: 64
                     cimdAccess:
                       type: boolean
                       description: Whether clients with a metadata document have it, when cimdAccess is on.
@@ -90,6 +94,49 @@ spec:
               cimdAccess:
                 type: boolean
                 description: Whether every client with a metadata document may use the API; absent leaves it as it is.
+              accessTokenSigningAlg:
+                type: string
+                description: Algorithm that signs its access tokens, or "" for the default key. If omitted, the one in Pocket-ID
+                  stays. Needs Pocket-ID 3.
+                maxLength: 32
+                example: ES256
+              tokenExchange:
+                type: object
+                description: The client that may exchange this API's access tokens for those of other APIs (RFC 8693). If
+                  omitted, one that was set in Pocket-ID stays, and one that was declared here is removed. Needs Pocket-ID
+                  3.6.
+                properties:
+                  clientRef:
+                    type: object
+                    description: A PocketIDOIDCClient.
+                    properties:
+                      name:
+                        type: string
+                        description: Name of the object.
+                        minLength: 1
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      namespace:
+                        type: string
+                        description: 'Namespace of the object; default: that of the resource.'
+                        minLength: 1
+                        maxLength: 63
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                    required:
+                    - name
+                  clientName:
+                    type: string
+                    description: Name of exactly one client in Pocket-ID.
+                    minLength: 1
+                    maxLength: 255
+                  clientID:
+                    type: string
+                    description: ID of a client.
+                    minLength: 1
+                    maxLength: 512
+                x-kubernetes-validations:
+                - rule: '[has(self.clientRef), has(self.clientName), has(self.clientID)].exists_one(x, x)'
+                  message: exactly one of clientRef, clientName and clientID must be set
               allowedNamespaces:
                 type: array
                 items:
@@ -368,6 +415,12 @@ spec:
               cimdAccess:
                 type: boolean
                 description: Whether every client with a metadata document may use it.
+              exchangeClientIDs:
+                type: array
+                items:
+                  type: string
+                description: IDs of the clients that spec.tokenExchange has selected. Omitting that field removes only these.
+                x-kubernetes-list-type: atomic
               permissions:
                 type: array
                 items:

@@ -48,6 +48,10 @@ spec:
                 description: 'Display name; default: name.'
                 minLength: 2
                 maxLength: 50
+              notes:
+                type: string
+                description: Notes for administrators. If omitted, those in Pocket-ID stay. Needs Pocket-ID 3.
+                maxLength: 5000
               customClaims:
                 type: array
                 items:

@@ -271,6 +271,10 @@ spec:
                 x-kubernetes-validations:
                 - rule: has(self.value) != has(self.valueFrom)
                   message: exactly one of value and valueFrom must be set
+              emailVerified:
+                type: boolean
+                description: Whether the declared email address counts as verified. Only a trusted namespace may set true.
+                  If omitted, a new address follows the server's setting emailsVerified.
               displayName:
                 type: object
                 description: 'Display name; default: first and last name.'
@@ -353,6 +357,9 @@ spec:
                 description: Language, such as en or de.
                 minLength: 2
                 maxLength: 35
+              loginCodeOnCreate:
+                type: boolean
+                description: Whether a user whom Moorage creates gets a login link in their Secret.
               customClaims:
                 type: array
                 items:
@@ -396,6 +403,17 @@ spec:
                       type: string
                       description: When the key expires.
                       format: date-time
+                    scopes:
+                      type: array
+                      items:
+                        type: string
+                        minLength: 1
+                        maxLength: 128
+                      description: What the key may do. A change keeps the token. If omitted, a key keeps its scopes, and
+                        a new one gets all of its user's rights except admin-access:write. Needs Pocket-ID 3.
+                      minItems: 1
+                      maxItems: 64
+                      x-kubernetes-list-type: set
                     secretRef:
                       type: object
                       description: 'Secret and key that hold the token; default: `<name of the resource>-<name of the key>-key`,

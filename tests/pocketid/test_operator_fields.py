@@ -61,6 +61,16 @@ def test_every_field_keeps_its_type_values_and_default(kind):
             assert str(node.get("default")) == row["default"], name
 
 
+@pytest.mark.parametrize("kind", ["PocketIDCustomScope", "PocketIDClaimMappingPolicy"])
+def test_missing_kind_is_refused_as_unsupported(kind):
+    obj = {"apiVersion": "pocketid.internal/v1alpha1", "kind": kind, "metadata": {"name": "main"}}
+
+    (finding,) = lint([("", 0, obj)], (), SYSTEM.admissions).findings
+
+    assert (finding.severity, finding.path) == ("error", "kind")
+    assert finding.message.startswith(f"{kind} is not supported")
+
+
 def test_a_client_needs_no_spec():
     admission = BY_KIND["PocketIDOIDCClient"]
     obj = {"apiVersion": "pocketid.internal/v1alpha1", "kind": "PocketIDOIDCClient", "metadata": {"name": "web"}}
@@ -76,7 +86,6 @@ def test_a_client_needs_no_spec():
         ("PocketIDInstance", {"ui": {"appearance": {}}}, "spec.ui.appearance"),
         ("PocketIDInstance", {"external": {"clientCredentials": {}}}, "spec.external.clientCredentials"),
         ("PocketIDOIDCClient", {"apiAccess": [{"builtIn": True}]}, "spec.apiAccess[0].builtIn"),
-        ("PocketIDUser", {"apiKeys": [{"name": "cli", "scopes": ["users:read"]}]}, "spec.apiKeys[0].scopes"),
     ],
 )
 def test_field_of_an_unreleased_server_is_refused_with_that_reason(kind, spec, path):

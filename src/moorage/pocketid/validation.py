@@ -16,15 +16,12 @@ from moorage.schema.kind import Kind
 from moorage.schema.model import Resource
 from moorage.schema.review import Admission, Finding, Review, Verdict
 
+from .rest.claims import ALWAYS_RESERVED, is_reserved
 from .tenancy.selection import same_instance, selector_errors
 from .types.references import REPLACING, Claim
 
 type Check[R] = Callable[[R, Review], Iterable[Finding]]
 
-RESERVED_CLAIMS: Final = frozenset({
-    "given_name", "family_name", "name", "email", "email_verified", "preferred_username", "display_name", "picture",
-    "groups", "sub", "iss", "aud", "exp", "iat", "auth_time", "nonce", "acr", "amr", "azp", "nbf", "jti", "type",
-})  # fmt: skip
 _UNRELEASED: Final = "it is pocket-id-operator's field for an unreleased Pocket-ID, newer than 2.19"
 _UNRELEASED_FIELDS: Final = {
     "PocketIDInstance": {
@@ -40,9 +37,6 @@ _UNRELEASED_FIELDS: Final = {
     "PocketIDOIDCClient": {
         "spec.apiAccess.builtIn": "remove the entry",
         "spec.notes": "remove it",
-    },
-    "PocketIDUser": {
-        "spec.apiKeys.scopes": "without it, the key has all of its user's rights",
     },
 }
 
@@ -115,9 +109,10 @@ def claims(declared: Iterable[Claim] | None) -> Iterator[Finding]:
     """Reject hidden characters in claim names, and warn about reserved ones."""
     for index, item in enumerate(declared or ()):
         yield from one_line(f"spec.customClaims[{index}].key", item.key)
-        if item.key in RESERVED_CLAIMS:
+        if is_reserved(item.key):
+            server = "Pocket-ID" if item.key in ALWAYS_RESERVED else "Pocket-ID 3"
             yield (
-                f"spec.customClaims[{index}].key: Pocket-ID reserves claim {item.key}: the server will refuse it;"
+                f"spec.customClaims[{index}].key: {server} reserves claim {item.key}: the server will refuse it;"
                 " remove or rename it"
             )
 

@@ -341,7 +341,7 @@ def _users():
     yield dict.fromkeys(("username", "firstName", "lastName", "email", "displayName"), value) | {
         "userInfoSecretRef": NAME,
         "customClaims": CLAIMS,
-        "apiKeys": [{"name": "deploy", "secretRef": KEY}],
+        "apiKeys": [{"name": "deploy", "scopes": ["account:read"], "secretRef": KEY}],
         "instanceSelector": SELECTOR,
     }
 
@@ -359,6 +359,7 @@ def _apis():
     yield {
         "resource": "https://orders.example.test",
         "permissions": [{"key": "read", "name": "Read"}],
+        "tokenExchange": {"clientRef": NAME},
         "allowedNamespaces": ["team"],
         "instanceSelector": SELECTOR,
     }

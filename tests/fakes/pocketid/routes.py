@@ -51,7 +51,9 @@ def _public() -> list[Route]:
 def _account(level: Level) -> list[Route]:
     revoker = Access.USER if level >= (2, 19) else Access.SESSION
     complete = "/api/oidc/interactions/{iid}/complete"
+    update_key = Route("PATCH", "/api/api-keys/{id}", users.update_key, Access.SESSION, ("account:api-keys:create",))
     return [
+        *([update_key] if level >= V3 else []),
         Route("GET", "/api/version/current", configuration.version, Access.USER, ()),
         Route("GET", "/api/users/me", users.read_me, Access.USER, ("account:read",)),
         Route("GET", "/api/api-keys", users.list_keys, Access.USER, ("account:api-keys",)),

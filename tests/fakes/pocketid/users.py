@@ -301,18 +301,38 @@ def create_key(call: Call) -> Response:
 
 def _check_new_key(call: Call, owner: User, scopes: list[str]) -> None:
     """The rules of 3.x: the owner must hold each scope, and have room for another key."""
+    _check_scopes(call, owner, scopes)
+    if call.fake.level >= (3, 4) and sum(key.owner == owner.id for key in call.store.keys.values()) >= MOST_KEYS:
+        raise refused()
+
+
+def _check_scopes(call: Call, owner: User, scopes: list[str]) -> None:
     if not scopes_of(owner, "key").issuperset(scopes):
         field = {"field": "scopes", "code": "invalid_value", "message": "contains a scope that cannot be granted"}
         raise ApiError(400, "invalid_api_key_scope", fields=[field])
     if ADMIN_ACCESS in scopes:
         require_sudo(call)
-    if call.fake.level >= (3, 4) and sum(key.owner == owner.id for key in call.store.keys.values()) >= MOST_KEYS:
-        raise refused()
 
 
-def delete_key(call: Call) -> Response:
+def _own_key(call: Call) -> ApiKey:
     key = call.store.keys.get(call.params["id"])
     if key is None or call.user is None or key.owner != call.user.id:
         raise ApiError(404, "api_key_not_found") if call.fake.level >= V3 else missing("API key")
-    del call.store.keys[key.id]
+    return key
+
+
+def update_key(call: Call) -> Response:
+    """Change a key's scopes, which is all that Moorage patches."""
+    key = _own_key(call)
+    scopes = as_fields(call.json()).texts("scopes")
+    if not scopes:
+        raise refused(("scopes", "required"))
+
+    _check_scopes(call, call.store.users[key.owner], scopes)
+    key.scopes = sorted(set(scopes))
+    return json_response(call.fake.serialize.key(key))
+
+
+def delete_key(call: Call) -> Response:
+    del call.store.keys[_own_key(call).id]
     return NO_CONTENT

@@ -375,16 +375,23 @@ UNJUDGED = {
         "A key that is declared again has another token. lifecycle/test_user_keys.py checks that the old one is revoked": """
             apiKeys.name apiKeys.expiresAt apiKeys.secretRef
         """,
+        "The key keeps its scopes, which lifecycle/test_key_scopes.py checks": "apiKeys.scopes",
+        "The server keeps the flag, which lifecycle/test_user_profile.py checks": "emailVerified",
+        "It counts only while the user is created": "loginCodeOnCreate",
     },
     usergroup.KIND.kind: {
         **_LABELS,
-        "It is only displayed": "friendlyName",
+        "It is only displayed": "friendlyName notes",
         "Only an application gives a claim its meaning": "customClaims.key customClaims.value",
         "Without it the entry does not resolve, as in oidcclient/test_listing_typos.py": "allowedOIDCClients.namespace",
     },
     api.KIND.kind: {
         **_LABELS,
-        "It is only displayed": "name permissions.description",
+        "It is only displayed": "name permissions.description permissions.icon",
+        "The server keeps its value, which lifecycle/test_api_settings.py checks": "accessTokenSigningAlg",
+        "The fake exchanges no tokens. Omitting it removes the client, as in lifecycle/test_api_settings.py": """
+            tokenExchange.clientRef tokenExchange.clientName tokenExchange.clientID
+        """,
         "The fake issues no API tokens on behalf of a user. Omitting it grants nothing": "cimdAccess permissions.cimdAccess",
     },
     oidcclient.KIND.kind: {

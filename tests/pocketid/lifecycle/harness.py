@@ -11,6 +11,7 @@ from typing import Any
 
 from tests.crashpoints import cached_context, reconcile_until_stable
 from tests.fakes.pocketid import API_KEY, Fake, serving
+from tests.fakes.pocketid.versions import DEFAULT_VERSION
 from tests.pocketid.base_harness import BaseHarness, create_namespace, decoded_data, install_crds
 from tests.real.prepared_apiserver import prepared_apiserver
 
@@ -109,6 +110,15 @@ class Harness(BaseHarness):
         await self.client.create(rt, {"apiVersion": rt.api_version, "kind": rt.kind, "metadata": meta, "spec": spec})
         await self.set_instance_ready(name, url=url)
 
+    async def upgrade(self, version: str) -> None:
+        self.fake.upgrade(version)
+        await self.set_instance_ready()
+
+    async def assert_resync_only_reads(self, name: str) -> None:
+        self.fake.journal.clear()
+        await self.reconcile_once(name)
+        assert self.fake.journal.writes() == []
+
     async def set_instance_ready(self, name: str = "main", *, up: bool = True, url: str = "") -> None:
         """Write the instance's Ready condition and URL."""
         await self.set_status(
@@ -135,9 +145,11 @@ def ready_message(obj: JsonObject | None) -> str:
 
 
 @contextlib.asynccontextmanager
-async def harness(folder: Path, controller: ControllerSpec[Any, Any]) -> AsyncIterator[Harness]:
+async def harness(
+    folder: Path, controller: ControllerSpec[Any, Any], version: str = DEFAULT_VERSION
+) -> AsyncIterator[Harness]:
     """Yield a harness with a Ready instance in the objects' namespace."""
-    fake = Fake()
+    fake = Fake(version)
     async with prepared_apiserver(folder, prepare) as client, serving(fake) as url:
         created = Harness(client, fake, controller, url)
         await created.set_secret("api-key", token=API_KEY)
@@ -146,9 +158,11 @@ async def harness(folder: Path, controller: ControllerSpec[Any, Any]) -> AsyncIt
 
 
 @contextlib.asynccontextmanager
-async def tenant_harness(folder: Path, controller: ControllerSpec[Any, Any]) -> AsyncIterator[Harness]:
+async def tenant_harness(
+    folder: Path, controller: ControllerSpec[Any, Any], version: str = DEFAULT_VERSION
+) -> AsyncIterator[Harness]:
     """Yield a harness whose instance is in another namespace, and allows but does not trust the objects' namespace."""
-    async with harness(folder, controller) as created:
+    async with harness(folder, controller, version) as created:
         instance = _KINDS["Instance"].resource
         await created.client.delete(instance, Key(NAMESPACE, "main"))
         await create_namespace(created.client, INSTANCE_NAMESPACE)

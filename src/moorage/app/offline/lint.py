@@ -165,7 +165,7 @@ def _removal(item: Manifest) -> str:
 def lint_manifests(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResult:
     result = _admit(given, stored)
     late = [finding for finding in _release_findings(result, given, stored) if finding not in result.findings]
-    late += (*_kind_warnings(given), *_combination_warnings(result, given), *_secret_warnings(result, given))
+    late += (*_kind_warnings(given), *_combination_warnings(result, given, stored), *_secret_warnings(result, given))
     late += _user_id_warnings(result, given)
     return result._replace(findings=(*result.findings, *late))
 
@@ -319,14 +319,16 @@ def _kind_warnings(given: Sequence[Manifest]) -> Iterator[Finding]:
             )
 
 
-def _combination_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator[Finding]:
+def _combination_warnings(
+    result: LintResult, given: Sequence[Manifest], stored: Sequence[JsonObject]
+) -> Iterator[Finding]:
     places = {(item.kind, item.key): item for item in given}
-    for kind, key, text in _suspect_combinations(result):
+    for kind, key, text in _suspect_combinations(result, stored):
         if item := places.get((kind, key)):
             yield Finding.at(item, "warning", path_of(text), rule_of(text), text)
 
 
-def _suspect_combinations(result: LintResult) -> Iterator[tuple[str, Key, str]]:
+def _suspect_combinations(result: LintResult, stored: Sequence[JsonObject]) -> Iterator[tuple[str, Key, str]]:
     """Import a system only if the input has one of its kinds."""
     kinds = {obj["kind"] for obj in result.admitted}
     if kinds & _CINDER_KINDS:
@@ -341,6 +343,10 @@ def _suspect_combinations(result: LintResult) -> Iterator[tuple[str, Key, str]]:
         from moorage.pocketid.usergroup import hints
 
         yield from hints.find_warnings(result.admitted)
+    if {"PocketIDAPI", "PocketIDInstance"} <= kinds:
+        from moorage.pocketid.api import reserved
+
+        yield from reserved.find_warnings(result.admitted, stored)
 
 
 def _secret_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator[Finding]:

@@ -53,6 +53,9 @@ def server_limits(api: PocketIDAPI, _review: Review) -> Iterator[Finding]:
     yield from one_line("spec.name", api.spec.name)
     for index, item in enumerate(api.spec.permissions or ()):
         yield from one_line(f"spec.permissions[{index}].name", item.name)
+        yield from one_line(f"spec.permissions[{index}].icon", item.icon)
+        if item.key.lower() == "client_groups":
+            yield f"spec.permissions[{index}].key: Pocket-ID 3.1 and later reserve {item.key}, and refuse it; rename it"
         if item.cimd_access and not api.spec.cimd_access:
             yield f"spec.permissions[{index}].cimdAccess: has no effect while spec.cimdAccess is not true"
 

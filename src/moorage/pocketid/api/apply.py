@@ -14,7 +14,7 @@ from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 
 from .observe import EXTERNAL_KIND
-from .state import ApiState, Create, Plan, Rename, Revoke, SetCimdAccess, SetPermissions
+from .state import ApiState, Create, Plan, Rename, Revoke, SetCimdAccess, SetPermissions, SetSetting
 
 
 async def apply(ctx: ReconcileContext, state: ApiState, plan: Plan) -> ApiState:
@@ -32,6 +32,10 @@ async def _apply_plan(ctx: ReconcileContext, state: ApiState, plan: Plan) -> Api
             return record_update(
                 EXTERNAL_KIND, state, apis, await client.update_api(id, name), f"renamed API to {name!r}"
             )
+        case SetSetting(id, feature, value):
+            response = await client.update_api_setting(id, feature, value)
+            message = f"set {feature.member} of API {response.name!r} to {value!r}"
+            return record_update(EXTERNAL_KIND, state, apis, response, message)
         case SetPermissions(id, permissions):
             response = await client.update_api_permissions(id, permissions)
             return record_update(EXTERNAL_KIND, state, apis, response, f"set permissions of API {response.name!r}")

@@ -1,7 +1,9 @@
 """The PocketIDAPI controller and its watches."""
 
+from collections.abc import Iterable
 from typing import Final
 
+from moorage.core.meta import JsonObject
 from moorage.kube.resources import SECRETS
 from moorage.pocketid.lifecycle.client_factory import expire_lists
 from moorage.pocketid.lifecycle.report import with_ready_metric
@@ -16,7 +18,7 @@ from moorage.pocketid.lifecycle.watches import (
 from moorage.pocketid.tenancy.client_conflicts import BY_CLAIM, claims
 from moorage.pocketid.types.api import FINALIZER, KIND
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
-from moorage.runtime.spec import ControllerSpec, Index, Watch, no_keys
+from moorage.runtime.spec import ControllerSpec, Index, Watch, by_index, no_keys
 
 from .apply import apply
 from .decide import decide
@@ -24,7 +26,13 @@ from .observe import BY_NAMED_API, observe
 from .report import report
 from .state import ApiState, Plan
 
+
+def _exchange_refs(api: JsonObject) -> Iterable[JsonObject]:
+    return [(api["spec"].get("tokenExchange") or {}).get("clientRef") or {}]
+
+
 _NAMING: Final = reference_index(CLIENT.resource, BY_NAMED_API, api_refs)
+_EXCHANGING: Final = reference_index(KIND.resource, "pocketid-api-by-exchange-client", _exchange_refs)
 
 CONTROLLER: Final[ControllerSpec[ApiState, Plan]] = ControllerSpec(
     name="pocketidapi",
@@ -40,7 +48,8 @@ CONTROLLER: Final[ControllerSpec[ApiState, Plan]] = ControllerSpec(
         instance_watch(KIND),
         successor_watch(KIND),
         Watch(CLIENT.resource, referenced_keys(_NAMING)),
+        Watch(CLIENT.resource, by_index(KIND.resource, _EXCHANGING.name)),
         Watch(SECRETS, no_keys),
     ),
-    indices=(_NAMING, Index(CLIENT.resource, BY_CLAIM, claims)),
+    indices=(_NAMING, _EXCHANGING, Index(CLIENT.resource, BY_CLAIM, claims)),
 )

@@ -9,7 +9,7 @@ from dataclasses import replace
 from operator import attrgetter
 from typing import Final
 
-from moorage.core.outcome import Outcome
+from moorage.core.outcome import Outcome, Stalled
 from moorage.pocketid.lifecycle.deletion import (
     before_deletion,
     delete_external,
@@ -23,16 +23,19 @@ from moorage.pocketid.lifecycle.rules import (
     first_untried_plan,
     record_binding,
     record_origin,
+    supported,
     sync_finalizer,
     within_limits,
 )
+from moorage.pocketid.lifecycle.state import PatchStatus
 from moorage.pocketid.rest.models import Api, Permission
+from moorage.pocketid.rest.version import Feature
 from moorage.pocketid.tenancy.authorization import OwnershipProof, initial_name
-from moorage.pocketid.types.api import CLIENT_FINALIZER
+from moorage.pocketid.types.api import CLIENT_FINALIZER, RESERVED_RESOURCE, Spec
 from moorage.runtime.spec import Finalized
 
 from .admission import limits
-from .state import ApiState, Create, Plan, Rename, Revoke, SetCimdAccess, SetPermissions
+from .state import ApiState, Create, Plan, Rename, Revoke, SetCimdAccess, SetPermissions, SetSetting
 
 OWNERSHIP: Final = OwnershipProof("API", "apiID", attrgetter("name"))
 
@@ -49,6 +52,11 @@ def revoke_disallowed_grants(state: ApiState) -> Decision[Plan]:
     plans = [Revoke(state.owned.id, item.id) for item in state.disallowed]
     refused = {plan for plan, failure in state.failed if not failure.stops}
     return next((plan for plan in plans if plan not in refused), plans[0] if plans else None)
+
+
+def resource_is_not_reserved(state: ApiState) -> Decision[Plan]:
+    """Refuse a new API. An existing one only draws a warning, so that its clients keep working."""
+    return Stalled(RESERVED_RESOURCE, state.reservation) if state.found is None and state.reservation else None
 
 
 def api_exists(state: ApiState) -> Decision[Plan]:
@@ -76,6 +84,52 @@ def cimd_access_is_current(state: ApiState) -> Decision[Plan]:
     return SetCimdAccess(api.id, desired, state.open_keys)
 
 
+def signing_alg_is_current(state: ApiState) -> Decision[Plan]:
+    api = state.found
+    desired = state.resource.spec.access_token_signing_alg
+    if api is None or desired is None or Feature.API_SIGNING_ALG in state.lacks:
+        return None
+    return None if api.access_token_signing_alg == desired else SetSetting(api.id, Feature.API_SIGNING_ALG, desired)
+
+
+def exchange_client_is_current(state: ApiState) -> Decision[Plan]:
+    """Record a client before it is set, because only a recorded one is ever removed."""
+    api = state.found
+    desired = state.exchange_client_id
+    if api is None or desired is None:
+        return None
+
+    recorded = state.resource.status.exchange_client_ids or ()
+    if desired not in recorded:
+        return PatchStatus((("exchangeClientIDs", [*recorded, desired]),), "the client that is set next")
+    return None if api.exchange_client_id == desired else SetSetting(api.id, Feature.TOKEN_EXCHANGE, desired)
+
+
+def remove_undeclared_exchange_client(state: ApiState) -> Decision[Plan]:
+    return _remove_recorded_exchange_client(state) if state.resource.spec.token_exchange is None else None
+
+
+def _remove_recorded_exchange_client(state: ApiState) -> Decision[Plan]:
+    api = state.found
+    if api is None or api.exchange_client_id not in (state.resource.status.exchange_client_ids or ()):
+        return None
+    return SetSetting(api.id, Feature.TOKEN_EXCHANGE, "")
+
+
+def exchange_client_is_found(state: ApiState) -> Decision[Plan]:
+    return state.exchange_fault
+
+
+def _newer_fields(spec: Spec) -> Iterator[tuple[str, Feature]]:
+    if spec.access_token_signing_alg:
+        yield "spec.accessTokenSigningAlg", Feature.API_SIGNING_ALG
+    if spec.token_exchange:
+        yield "spec.tokenExchange", Feature.TOKEN_EXCHANGE
+    for index, item in enumerate(spec.permissions or ()):
+        if item.icon:
+            yield f"spec.permissions[{index}].icon", Feature.PERMISSION_ICON
+
+
 def _opened_keys(api: Api) -> tuple[str, ...]:
     return tuple(sorted(item.key for item in api.permissions if item.allowed_for_cimd))
 
@@ -89,6 +143,8 @@ def _comparable(permissions: tuple[Permission, ...]) -> tuple[Permission, ...]:
 def _access_entries(api: Api) -> Iterator[str]:
     """Describe the access that an API offers, for `status.adoptedWith`."""
     yield from (f"permission {item.key}" for item in api.permissions)
+    if api.exchange_client_id:
+        yield f"tokenExchange {api.exchange_client_id}"
     if api.allow_cimd:
         yield "cimdAccess"
         yield from (f"cimdAccess {item.key}" for item in api.permissions if item.allowed_for_cimd)
@@ -99,13 +155,19 @@ RULES: Final[tuple[Rule[ApiState, Plan], ...]] = (
     authorized(OWNERSHIP.denial_reason),
     revoke_disallowed_grants,
     within_limits(limits),
-    record_binding("apiID"),
+    resource_is_not_reserved,
+    record_binding("apiID", "exchangeClientIDs"),
     sync_finalizer(CLIENT_FINALIZER),
     api_exists,
     record_origin(OWNERSHIP.is_marked, _access_entries),
     name_is_current,
     permissions_are_exact,
     cimd_access_is_current,
+    signing_alg_is_current,
+    exchange_client_is_current,
+    remove_undeclared_exchange_client,
+    exchange_client_is_found,
+    supported(_newer_fields),
 )
 
 
@@ -118,6 +180,12 @@ def remove_added_cimd_access(state: ApiState) -> Decision[Plan]:
     kept = tuple(key for key in opened if state.was_adopted_with(f"cimdAccess {key}"))
     was_open = state.was_adopted_with("cimdAccess")
     return None if was_open and kept == opened else SetCimdAccess(api.id, was_open, kept)
+
+
+def remove_added_exchange_client(state: ApiState) -> Decision[Plan]:
+    assert state.found is not None
+    was_found = state.was_adopted_with(f"tokenExchange {state.found.exchange_client_id}")
+    return None if was_found else _remove_recorded_exchange_client(state)
 
 
 def remove_added_permissions(state: ApiState) -> Decision[Plan]:
@@ -135,6 +203,6 @@ def remove_added_permissions(state: ApiState) -> Decision[Plan]:
 
 DELETION: Final[tuple[Rule[ApiState, Plan], ...]] = (
     *before_deletion(CLIENT_FINALIZER),
-    *release(remove_added_cimd_access, remove_added_permissions),
+    *release(remove_added_cimd_access, remove_added_exchange_client, remove_added_permissions),
     delete_external,
 )

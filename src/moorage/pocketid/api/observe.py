@@ -38,6 +38,7 @@ from moorage.runtime.spec import Finalized
 
 from .decide import OWNERSHIP, decide
 from .state import ApiState
+from .token_exchange import with_exchange_client
 
 BY_NAMED_API: Final = "pocketid-client-by-named-api"
 EXTERNAL_KIND: Final = ExternalKind(KIND, "API", "API", "apiID", lambda lists: lists.apis, purpose="resource")
@@ -56,6 +57,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> ApiState | None:
     admitted = tuple(name for name in naming if _is_admitted(obj, name.partition("/")[0], inherited))
     state = ApiState(api, binding, settings().resync, referring=admitted, inherited_namespaces=tuple(inherited))
     state = replace(state, namespace_warning=unlisted_warning(obj, inherited))
+    state = replace(state, expects_late_request=ctx.late_requests.may_arrive(KIND.resource, key))
     state = with_recorded_id(state, api.status.api_id, EXTERNAL_KIND)
 
     if binding.client is None or not binding.ready:
@@ -93,6 +95,7 @@ async def _observe_server(ctx: ReconcileContext, state: ApiState, client: Pocket
     if OWNERSHIP.denial_reason(state):
         return state
     state = await _with_disallowed(ctx, check_ownership(ctx, state, EXTERNAL_KIND), client)
+    state = await with_exchange_client(ctx, state, client)
     if isinstance(decide(state), Outcome | Finalized):
         return state
     return await refetch(state, search)

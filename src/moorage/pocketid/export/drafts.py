@@ -101,6 +101,7 @@ def group_draft(group: Group, name: str, users: Mapping[str, User], refs: Refs) 
     spec = omit_empty(
         name=None if group.name == name else group.name,
         friendlyName=None if group.friendly_name == group.name else group.friendly_name,
+        notes=group.notes,
         customClaims=_claims(group.claims),
         users=omit_empty(
             userRefs=_sorted(refs[USER.kind, id] for id in members if (USER.kind, id) in refs),
@@ -116,12 +117,16 @@ def api_draft(api: Api, name: str) -> Draft:
         resource=api.resource,
         name=None if api.name == name else api.name,
         permissions=[_permission(item) for item in sorted(api.permissions, key=lambda item: item.key)],
+        accessTokenSigningAlg=api.access_token_signing_alg,
+        tokenExchange=omit_empty(clientID=api.exchange_client_id),
     )
     return Draft({**spec, "cimdAccess": api.allow_cimd, "deletionPolicy": "Retain"})
 
 
 def _permission(item: Permission) -> JsonObject:
-    return omit_empty(key=item.key, name=item.name, description=item.description, cimdAccess=item.allowed_for_cimd)
+    return omit_empty(
+        key=item.key, name=item.name, description=item.description, icon=item.icon, cimdAccess=item.allowed_for_cimd
+    )
 
 
 def _claims(claims: Iterable[Claim]) -> list[JsonObject]:

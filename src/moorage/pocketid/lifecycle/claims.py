@@ -4,14 +4,17 @@ A declared list is exact. Without one, only the claims that the spec declared be
 administrator stay. `status.managedClaimKeys` tells the two apart.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Final
 
+from moorage.core.outcome import Waiting
+from moorage.pocketid.rest.claims import is_reserved
 from moorage.pocketid.rest.models import Claim
+from moorage.pocketid.rest.version import Feature
 from moorage.pocketid.types.user import PocketIDUser
 from moorage.pocketid.types.usergroup import PocketIDUserGroup
 
-from .state import PatchStatus, SetClaims
+from .state import REFUSED_POLL, PatchStatus, SetClaims
 
 if TYPE_CHECKING:
     from moorage.pocketid.user.state import UserState
@@ -36,7 +39,7 @@ def claims_are_exact(state: UserState | GroupState) -> PatchStatus | SetClaims |
     if record := record_new_claims(state.resource):
         return record
 
-    return None if sorted_claims(state.found.claims) == state.claims else SetClaims(state.found.id, state.claims)
+    return set_claims(state, state.claims)
 
 
 def remove_undeclared_claims(state: UserState | GroupState) -> SetClaims | None:
@@ -44,7 +47,32 @@ def remove_undeclared_claims(state: UserState | GroupState) -> SetClaims | None:
     assert state.found is not None
     keys = {item.key for item in state.claims}
     remaining = tuple(item for item in state.found.claims if item.key in keys)
-    return None if remaining == state.found.claims else SetClaims(state.found.id, remaining)
+    return set_claims(state, remaining)
+
+
+def set_claims(state: UserState | GroupState, desired: Sequence[Claim]) -> SetClaims | None:
+    """Plan a write without the reserved claims, which would block every other change.
+
+    One that the server has from before an upgrade causes no write, but cannot be part of one.
+    """
+    assert state.found is not None
+    present = set(state.found.claims)
+    accepted = tuple(item for item in desired if not _is_refused(state, item))
+    is_current = present == {*accepted, *present.intersection(desired)}
+    return None if is_current else SetClaims(state.found.id, accepted)
+
+
+def claims_are_accepted(state: UserState | GroupState) -> Waiting | None:
+    present = state.found.claims if state.found else ()
+    refused = [item.key for item in state.claims if _is_refused(state, item) and item not in present]
+    if not refused:
+        return None
+    message = f"spec.customClaims: Pocket-ID reserves {', '.join(refused)}; remove or rename each. The others are set"
+    return Waiting("ReconcileError", message, after=REFUSED_POLL)
+
+
+def _is_refused(state: UserState | GroupState, claim: Claim) -> bool:
+    return is_reserved(claim.key, strictly=Feature.STRICT_CLAIMS not in state.lacks)
 
 
 def sorted_claims(claims: Iterable[Claim]) -> tuple[Claim, ...]:

@@ -17,6 +17,7 @@ from moorage.pocketid.rest.errors import (
     Unreachable,
 )
 from moorage.pocketid.rest.listings import Identified, Listing
+from moorage.pocketid.rest.version import Feature
 from moorage.pocketid.tenancy.ownership import age, owns_object
 from moorage.pocketid.tenancy.selection import applies_to, bound_instance
 from moorage.pocketid.types.instance import KIND as INSTANCE
@@ -68,7 +69,11 @@ async def find[StateT: ExternalResourceState[Any, Any], T: Identified](
 
     An ID missing from the shared list is fetched directly before it counts as deleted.
     """
+    client = state.binding.client
+    assert client is not None
+
     try:
+        state = replace(state, lacks=frozenset([item for item in Feature if not await client.supports(item)]))
         items = await search.listing.get(search.reader, search.list_all, ctx.now(), state.resync)
         if state.known_id is not None:
             found = items.get(state.known_id)

@@ -20,12 +20,12 @@ from .state import BLOCKED, ExternalResourceState, ReleasableState, current_read
 
 SHARED_REASONS: Final = (
     "Reconciled", BLOCKED, "InstanceSelectionError", "InstanceNotReady", "APIClientNotReady", "APIClientError",
-    "GetError", "Conflict", "ReconcileError", "Deleting", "TooManySteps",
+    "GetError", "Conflict", "ReconcileError", "Deleting", "TooManySteps", "UnsupportedVersion",
 )  # fmt: skip
 
 SHARED_EVENTS: Final = (
     "InstanceSelectionError", "InstanceNotReady", "APIClientNotReady", "APIClientError", "GetError", "Conflict",
-    "ReconcileError", "TooManySteps", "LeftBehind", "DeletedElsewhere", "InstanceMoved",
+    "ReconcileError", "TooManySteps", "LeftBehind", "DeletedElsewhere", "InstanceMoved", "UnsupportedVersion",
 )  # fmt: skip
 NAMESPACES_NOT_LISTED: Final = "NamespacesNotListed"
 _CHECK: Final = "Registration"

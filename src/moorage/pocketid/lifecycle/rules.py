@@ -3,7 +3,9 @@
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Final
 
+from moorage.core.listing import join_limited
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
+from moorage.pocketid.rest.version import Feature
 from moorage.runtime.spec import Finalized
 
 from .state import (
@@ -100,6 +102,21 @@ def within_limits(limits: Callable[[Any], Iterable[str]]) -> SharedRule:
         return Waiting("ReconcileError", found, after=REFUSED_POLL) if found else None
 
     return check_limits
+
+
+def supported(declared: Callable[[Any], Iterable[tuple[str, Feature]]]) -> SharedRule:
+    """Build a rule that reports the fields which the server is too old for. It runs once the others are applied."""
+
+    def check_version(state: ExternalResourceState[Any, Any]) -> SharedDecision:
+        needs = [
+            f"{path} needs Pocket-ID {feature.release}"
+            for path, feature in declared(state.resource.spec)
+            if feature in state.lacks
+        ]
+        message = f"{join_limited(needs, 10, '; ')}: upgrade the server, or remove the field"
+        return Waiting("UnsupportedVersion", message, after=state.resync) if needs else None
+
+    return check_version
 
 
 def record_binding(*forget: str) -> SharedRule:

@@ -8,6 +8,7 @@ from moorage.core.conditions import Condition
 from moorage.core.meta import Key
 from moorage.pocketid.lifecycle.binding import InstanceBinding
 from moorage.pocketid.rest.models import Claim
+from moorage.pocketid.rest.version import Feature
 from moorage.pocketid.types.api import PocketIDAPI
 from moorage.pocketid.types.references import DELETE, READY
 from moorage.pocketid.types.usergroup import PocketIDUserGroup
@@ -92,6 +93,7 @@ class ExternalResourceState[R, S: "Identified"]:
         lost: whether the recorded ID no longer exists on the server.
         referring: non-terminating clients that reference the resource.
         conflict: describes another resource that owns the object.
+        lacks: the features that the server does not have. They are known once the object was looked up.
         failed, tried: plans that failed or succeeded in this reconcile.
     """
 
@@ -107,6 +109,7 @@ class ExternalResourceState[R, S: "Identified"]:
     lookup_failure: RequestFailure | None = None
     referring: tuple[str, ...] = ()
     conflict: str = ""
+    lacks: frozenset[Feature] = frozenset()
     failed: tuple[tuple[Any, RequestFailure], ...] = ()
     tried: tuple[Any, ...] = ()
     events: tuple[Event, ...] = ()

@@ -16,6 +16,7 @@ from .models import BUILT_IN_API, Access, Api, Grant, Holder, Permission, audien
 from .pagination import NO_UNIQUE_COLUMN, Paged, list_all, pattern
 from .parsing import access_of, api_of, grant_of, holder_of, list_of
 from .requests import Call, quoted
+from .version import Feature
 
 _APIS: Final = f"{ADMIN}/apis"
 
@@ -45,13 +46,18 @@ class Apis(Caller):
         """Rename an API."""
         return api_of(await self._update("update_api", _api(id), {}, {"name": name}))
 
+    async def update_api_setting(self, id: str, feature: Feature, value: str) -> Api:
+        """Set the signing algorithm or the client for token exchange. An empty value resets it."""
+        await self._require(feature)
+        return api_of(await self._update("update_api", _api(id), {}, {feature.member: value or None}))
+
     async def delete_api(self, id: str) -> None:
         """Delete an API with its permissions and grants."""
         await self.request_json(Call("delete_api", "DELETE", _api(id)))
 
     async def update_api_permissions(self, id: str, permissions: Iterable[Permission]) -> Api:
         """Replace the permissions. Existing keys keep their IDs, and removed keys lose their grants."""
-        listed = [{"key": item.key, "name": item.name, "description": item.description} for item in permissions]
+        listed = [_permission_body(item) for item in permissions]
         call = Call("update_api_permissions", "PUT", f"{_api(id)}/permissions", body={"permissions": listed})
         return api_of(await self.request_json(call))
 
@@ -97,6 +103,11 @@ def _api(id: str) -> str:
     if id == BUILT_IN_API:
         raise NotFound(f"API {id}", "it is Pocket-ID's built-in API, which Moorage does not manage")
     return f"{_APIS}/{quoted(id)}"
+
+
+def _permission_body(item: Permission) -> dict[str, str]:
+    body = {"key": item.key, "name": item.name, "description": item.description}
+    return body | {"icon": item.icon} if item.icon else body
 
 
 def _grant(id: str, client_id: str) -> str:

@@ -9,6 +9,7 @@ from .models import Claim, Group, nfc
 from .pagination import Paged, list_all, pattern
 from .parsing import claims_of, group_of
 from .requests import Call, quoted
+from .version import Feature
 
 _GROUPS: Final = f"{ADMIN}/user-groups"
 
@@ -36,6 +37,11 @@ class Groups(Configuration):
     async def update_user_group(self, id: str, name: str, friendly_name: str) -> Group:
         """Rename a group. Raise `AlreadyExists` if the name is taken, or `Forbidden` for an LDAP group."""
         response = await self._update("update_user_group", _group(id), {}, _write(name, friendly_name))
+        return await self._without_former_ldap_id(group_of(response))
+
+    async def update_user_group_notes(self, id: str, notes: str) -> Group:
+        await self._require(Feature.GROUP_NOTES)
+        response = await self._update("update_user_group", _group(id), {}, {"notes": notes})
         return await self._without_former_ldap_id(group_of(response))
 
     async def delete_user_group(self, id: str) -> None:

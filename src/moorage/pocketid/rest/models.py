@@ -145,7 +145,7 @@ class Claim:
 @response_model
 @dataclass(frozen=True, slots=True)
 class Group:
-    """A user group. In lists, `users` and `client_ids` are None."""
+    """A user group. In lists, `users`, `client_ids` and `notes` are None."""
 
     id: str
     name: str
@@ -156,6 +156,7 @@ class Group:
     user_count: Count
     users: ObjectIds
     client_ids: Annotated[ObjectIds, Field(validation_alias=AliasChoices("allowedClients", "allowedOidcClients"))]
+    notes: OptionalText = None
 
 
 @response_model
@@ -192,6 +193,7 @@ class Permission:
     description: Text = ""
     id: Annotated[str, Field(min_length=1, validate_default=True)] = ""
     allowed_for_cimd: Annotated[Flag, Field(alias="allowedForCimdClients")] = False
+    icon: Text = ""
 
 
 @response_model
@@ -203,6 +205,8 @@ class Api:
     permissions: Items[Permission] = ()
     allow_cimd: Annotated[Flag, Field(alias="allowCimdClients")] = False
     created_at: OptionalTime = None
+    access_token_signing_alg: Text = ""
+    exchange_client_id: Annotated[Text, Field(alias="clientId")] = ""
 
     def permission_ids(self) -> dict[str, str]:
         return {item.key: item.id for item in self.permissions}
@@ -263,6 +267,7 @@ class ApiKey:
     name: str
     expires_at: OptionalTime
     description: Text = ""
+    scopes: Items[str] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,7 +4,8 @@ Only a user's own session can manage their keys, so key operations log in with a
 if the user is disabled.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from datetime import datetime, timedelta
 from functools import cached_property
 from typing import Final
@@ -14,11 +15,12 @@ from moorage.core.secret import SecretText
 
 from .configuration import Configuration
 from .dialect import ADMIN
-from .errors import InvalidResponse
+from .errors import InvalidResponse, PocketIDError
 from .models import ApiKey, Claim, CreatedApiKey, User
 from .pagination import NO_UNIQUE_COLUMN, Paged, list_all, pattern
 from .parsing import api_key_of, claims_of, created_api_key_of, object_of, user_of
 from .requests import Authorization, Call, quoted
+from .version import Feature
 
 _USERS: Final = f"{ADMIN}/users"
 _KEYS: Final = "/api/api-keys"
@@ -82,10 +84,15 @@ class Users(Configuration):
         return SecretText(object_of("one-time access token", response, "token")["token"])
 
     async def create_api_key_for_user(
-        self, id: str, name: str, expires_at: datetime, description: str = ""
+        self, id: str, name: str, expires_at: datetime, description: str = "", scopes: Sequence[str] = ()
     ) -> CreatedApiKey:
+        """Create a key. A server that has scopes requires at least one."""
+        body: JsonObject = {"name": name, "expiresAt": expires_at.isoformat(), "description": description or None}
+        if scopes:
+            await self._require(Feature.KEY_SCOPES)
+            body["scopes"] = list(scopes)
+
         session = await self._session_of(id)
-        body = {"name": name, "expiresAt": expires_at.isoformat(), "description": description or None}
         call = Call("create_api_key_for_user", "POST", _KEYS, body=body, session=session)
         return created_api_key_of(await self.request_json(call))
 
@@ -96,6 +103,25 @@ class Users(Configuration):
     async def delete_api_key(self, user_id: str, id: str) -> None:
         session = await self._session_of(user_id)
         await self.request_json(Call("delete_api_key", "DELETE", f"{_KEYS}/{quoted(id)}", session=session))
+
+    async def update_api_key_scopes(self, user_id: str, id: str, scopes: Sequence[str]) -> None:
+        """Replace a key's scopes. Its token stays the same."""
+        await self._require(Feature.KEY_SCOPES)
+        session = await self._session_of(user_id)
+        path = f"{_KEYS}/{quoted(id)}"
+        await self.request_json(Call("update_api_key", "PATCH", path, body={"scopes": list(scopes)}, session=session))
+
+    @property
+    def has_open_session(self) -> bool:
+        """Whether the server stores a session of this caller. A bearer token cannot be revoked, and only expires."""
+        return any(session.header == "Cookie" for session in self._sessions.values())
+
+    async def log_out(self) -> None:
+        """End the sessions, which would otherwise last a day. A failure is ignored, since nobody else has them."""
+        while self._sessions:
+            _, session = self._sessions.popitem()
+            with suppress(PocketIDError):
+                await self.request(Call("log_out", "POST", "/api/webauthn/logout", session=session, read_only=True))
 
     async def _user_from(self, call: Call) -> User:
         return await self._without_former_ldap_id(user_of(await self.request_json(call)))

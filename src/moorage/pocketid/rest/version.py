@@ -28,6 +28,11 @@ class Feature(Enum):
     SCIM_SKIP_CERT_VERIFY = ("skipCertVerify", (3, 0, 0))
     SCIM_SKIP_GROUPS = ("skipGroups", (3, 2, 0))
     KEY_SCOPES = ("scopes", (3, 0, 0))
+    STRICT_CLAIMS = ("customClaims", (3, 0, 0))
+    GROUP_NOTES = ("notes", (3, 0, 0))
+    API_SIGNING_ALG = ("accessTokenSigningAlg", (3, 0, 0))
+    PERMISSION_ICON = ("icon", (3, 0, 0))
+    TOKEN_EXCHANGE = ("clientId", (3, 6, 0))
 
     @property
     def member(self) -> str:

@@ -17,6 +17,7 @@ from .references import (
     REASON_COLUMN,
     VERSION,
     LabelSelector,
+    ObjectName,
     ReleasableStatus,
     inherited_namespaces_field,
     namespaces,
@@ -27,6 +28,7 @@ from .references import (
 FINALIZER: Final = f"{GROUP}/api-finalizer"
 CLIENT_FINALIZER: Final = f"{GROUP}/oidc-client-api-finalizer"
 """Held while a PocketIDOIDCClient names the API."""
+RESERVED_RESOURCE: Final = "ReservedResource"
 RESERVED: Final = ("openid", "profile", "email", "email_verified", "groups", "offline_access")
 """OpenID Connect scopes, which cannot be permission keys."""
 
@@ -48,7 +50,25 @@ class Permission(Model):
     )
     name: str = field(doc="Display name.", min_length=1, max_length=255)
     description: str | None = field(None, doc="What the permission allows.", max_length=500)
+    icon: str | None = field(
+        None, doc="Name of its icon on the consent page. If omitted, the icon stays. Needs Pocket-ID 3.", max_length=64
+    )
     cimd_access: bool = field(False, doc="Whether clients with a metadata document have it, when cimdAccess is on.")
+
+
+class TokenExchange(Model):
+    """The API's own confidential client. Only a trusted namespace may name one that is not a resource of its own."""
+
+    rules = (
+        Rule(
+            "[has(self.clientRef), has(self.clientName), has(self.clientID)].exists_one(x, x)",
+            "exactly one of clientRef, clientName and clientID must be set",
+        ),
+    )
+
+    client_ref: ObjectName | None = field(None, doc="A PocketIDOIDCClient.")
+    client_name: str | None = field(None, doc="Name of exactly one client in Pocket-ID.", min_length=1, max_length=255)
+    client_id: str | None = field(None, alias="clientID", doc="ID of a client.", min_length=1, max_length=512)
 
 
 class Spec(Model):
@@ -73,6 +93,18 @@ class Spec(Model):
     )
     cimd_access: bool | None = field(
         None, doc="Whether every client with a metadata document may use the API; absent leaves it as it is."
+    )
+    access_token_signing_alg: str | None = field(
+        None,
+        doc='Algorithm that signs its access tokens, or "" for the default key. If omitted, the one in Pocket-ID stays.'
+        " Needs Pocket-ID 3.",
+        max_length=32,
+        example="ES256",
+    )
+    token_exchange: TokenExchange | None = field(
+        None,
+        doc="The client that may exchange this API's access tokens for those of other APIs (RFC 8693). If omitted, one"
+        " that was set in Pocket-ID stays, and one that was declared here is removed. Needs Pocket-ID 3.6.",
     )
     allowed_namespaces: tuple[Annotated[str, ALLOWED_NAMESPACE], ...] | None = namespaces(
         'Other namespaces whose clients may be granted access, or "*" for all. Default: none. A list without "*"'
@@ -105,6 +137,12 @@ class Status(ReleasableStatus):
     resource: str | None = field(None, doc="Audience as Pocket-ID holds it.")
     created_at: str | None = field(None, doc="When it was created.", format="date-time")
     cimd_access: bool | None = field(None, doc="Whether every client with a metadata document may use it.")
+    exchange_client_ids: tuple[str, ...] | None = field(
+        None,
+        alias="exchangeClientIDs",
+        doc="IDs of the clients that spec.tokenExchange has selected. Omitting that field removes only these.",
+        list_type="atomic",
+    )
     permissions: tuple[PermissionStatus, ...] | None = field(
         None, doc="Permissions in Pocket-ID.", list_type="map", list_map_keys=("key",)
     )

@@ -1,6 +1,6 @@
 """The PocketIDUser resource. Login links and tokens go into Secrets, never the status."""
 
-from typing import Any, Final, Literal
+from typing import Annotated, Any, Final, Literal
 
 from moorage.schema.kind import Kind
 from moorage.schema.model import Model, Resource, field
@@ -30,6 +30,8 @@ from .references import (
 FINALIZER: Final = f"{GROUP}/user-finalizer"
 ADOPT: Final = f"{GROUP}/adopt-user"
 """Annotation; "true" lets the resource take over an existing user with its username or email address."""
+ADMIN_ACCESS: Final = "admin-access:write"
+"""The scope that decides who is an administrator. A session from a login code cannot give it to a key."""
 DATA_SUFFIX: Final = "-user-data"
 UUID: Final = r"^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$"
 
@@ -68,6 +70,14 @@ def _value(doc: str) -> Any:
     return field(None, doc=doc)
 
 
+_SCOPE: Final[Any] = field(
+    doc="A scope, such as account:read.",
+    min_length=1,
+    max_length=128,
+    rules=(Rule(f"self != '{ADMIN_ACCESS}'", "needs a passkey; create this key on Pocket-ID's own page"),),
+)
+
+
 class ApiKey(Model):
     """A Pocket-ID API key, whose token is stored in a Secret."""
 
@@ -78,6 +88,14 @@ class ApiKey(Model):
         max_length=255,
     )
     expires_at: str | None = field(None, doc="When the key expires.", format="date-time")
+    scopes: tuple[Annotated[str, _SCOPE], ...] | None = field(
+        None,
+        doc="What the key may do. A change keeps the token. If omitted, a key keeps its scopes, and a new one gets all"
+        f" of its user's rights except {ADMIN_ACCESS}. Needs Pocket-ID 3.",
+        min_items=1,
+        max_items=64,
+        list_type="set",
+    )
     secret_ref: SecretKey | None = field(
         None,
         doc="Secret and key that hold the token; default: `<name of the resource>-<name of the key>-key`, key `token`."
@@ -107,6 +125,11 @@ class Spec(Model):
     first_name: Value | None = _value("First name.")
     last_name: Value | None = _value("Last name.")
     email: Value | None = _value("Email address; `<username>@placeholder.local` when there is none.")
+    email_verified: bool | None = field(
+        None,
+        doc="Whether the declared email address counts as verified. Only a trusted namespace may set true. If omitted,"
+        " a new address follows the server's setting emailsVerified.",
+    )
     display_name: Value | None = _value("Display name; default: first and last name.")
     user_info_secret_ref: SecretName | None = field(
         None,
@@ -116,6 +139,9 @@ class Spec(Model):
     admin: bool = field(False, doc="Whether the user administers Pocket-ID.")
     disabled: bool = restriction_field(False, "Whether the user may not log in.")
     locale: str | None = field(None, doc="Language, such as en or de.", min_length=2, max_length=35)
+    login_code_on_create: bool = field(
+        True, doc="Whether a user whom Moorage creates gets a login link in their Secret.", default_in_schema=False
+    )
     custom_claims: tuple[Claim, ...] | None = field(
         None,
         doc="Complete list of custom claims for the user's tokens. If omitted, claims that were set in Pocket-ID"

@@ -53,6 +53,9 @@ class Spec(Model):
         None, doc="Name in Pocket-ID; default: the name of the resource.", min_length=2, max_length=255
     )
     friendly_name: str | None = field(None, doc="Display name; default: name.", min_length=2, max_length=50)
+    notes: str | None = field(
+        None, doc="Notes for administrators. If omitted, those in Pocket-ID stay. Needs Pocket-ID 3.", max_length=5000
+    )
     custom_claims: tuple[Claim, ...] | None = field(
         None,
         doc="Complete list of custom claims for the members' tokens. If omitted, claims that were set in Pocket-ID"

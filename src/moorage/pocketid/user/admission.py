@@ -24,6 +24,10 @@ from moorage.schema.review import Finding, Review
 
 from .retention import MARKS
 
+_LOCALES: Final = frozenset({
+    "ar", "ca", "cs", "da", "de", "en", "es", "et", "fi", "fr", "hr", "hu", "it", "ja", "ko", "lv", "nb", "nl", "pl",
+    "pt", "pt-BR", "ru", "sl", "sv", "tr", "uk", "vi", "zh-CN", "zh-TW",
+})  # fmt: skip
 _USERNAME: Final = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_.@-]*[A-Za-z0-9])?")
 
 
@@ -66,6 +70,8 @@ def server_limits(user: PocketIDUser, review: Review) -> Iterator[Finding]:
             f"spec.username.value: Pocket-ID allows letters a to z, digits and `_.@-` between them, not {name!r}:"
             " the server will refuse it"
         )
+    if user.spec.locale is not None and user.spec.locale not in _LOCALES:
+        yield f"spec.locale: Pocket-ID 3.3 and later refuse {user.spec.locale!r}; use one such as en, nb or pt-BR"
     yield from claims(user.spec.custom_claims)
     for field, value in (
         ("username", user.spec.username),
@@ -77,6 +83,8 @@ def server_limits(user: PocketIDUser, review: Review) -> Iterator[Finding]:
         yield from one_line(f"spec.{field}.value", value.value if value is not None else None)
     for index, key in enumerate(user.spec.api_keys or ()):
         yield from one_line(f"spec.apiKeys[{index}].name", key.name)
+        if not user.spec.admin and not all(scope.startswith("account:") for scope in key.scopes or ()):
+            yield f"spec.apiKeys[{index}].scopes: only an administrator's key can have others than account:*"
         if key.expires_at is not None and datetime.fromisoformat(key.expires_at) <= review.now:
             yield (
                 f"spec.apiKeys[{index}].expiresAt: {key.expires_at} has passed:"

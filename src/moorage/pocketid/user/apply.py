@@ -17,18 +17,44 @@ from moorage.pocketid.lifecycle.state import REFUSED_POLL, Delete, RequestFailur
 from moorage.pocketid.rest.client import PocketID
 from moorage.pocketid.rest.errors import AlreadyExists, NotFound, ServerFailed
 from moorage.pocketid.rest.models import User
+from moorage.pocketid.rest.version import Feature
 from moorage.pocketid.types.user import ApiKey, token_location
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 
 from .authorization import was_created_here
-from .keys import KeySecret, StoredKey, described, encoded, expiry_of, manifest, parse_key_secret
+from .keys import (
+    KeySecret,
+    StoredKey,
+    declared_scopes,
+    default_scopes,
+    described,
+    encoded,
+    expiry_of,
+    manifest,
+    parse_key_secret,
+)
 from .observe import EXTERNAL_KIND
-from .state import Create, CreateKey, CreateLink, DeleteKey, FindKeys, Plan, Update, UserState, WriteData, WriteKeys
+from .state import (
+    Create,
+    CreateKey,
+    CreateLink,
+    DeleteKey,
+    FindKeys,
+    LogOut,
+    Plan,
+    SetScopes,
+    Update,
+    UserState,
+    WriteData,
+    WriteKeys,
+)
 
 
 async def apply(ctx: ReconcileContext, state: UserState, plan: Plan) -> UserState:
-    return await perform(ctx, EXTERNAL_KIND, state, plan, _apply_plan)
+    state = await perform(ctx, EXTERNAL_KIND, state, plan, _apply_plan)
+    client = state.binding.client
+    return replace(state, is_logged_in=client is not None and client.has_open_session)
 
 
 async def _apply_plan(ctx: ReconcileContext, state: UserState, plan: Plan) -> UserState:
@@ -49,10 +75,10 @@ async def _apply_plan(ctx: ReconcileContext, state: UserState, plan: Plan) -> Us
             return state if state.created else replace(state, conflict=conflict_message(ctx, state, EXTERNAL_KIND))
         case Update(_, members):
             assert state.found is not None
-            body = dict(state.managed)
+            body = {name: state.managed[name] for name in members}
             if "email" in members and body["email"].lower() != (state.found.email or "").lower():
                 # The server trusts the flag that an administrator sends, even when the address changes.
-                body["emailVerified"] = await client.verifies_all_emails()
+                body["emailVerified"] = await _is_verified(state, client)
             updated = await client.update_user(state.found, body)
             result = replace(updated, claims=state.found.claims)  # the response omits the claims
             return record_update(
@@ -68,6 +94,12 @@ async def _apply_plan(ctx: ReconcileContext, state: UserState, plan: Plan) -> Us
             return replace(state, link=link)
         case CreateKey():
             return await _create_key(state, client, plan)
+        case SetScopes(user, id, scopes):
+            await client.update_api_key_scopes(user, id, scopes)
+            return replace(state, new_scopes={**state.new_scopes, id: scopes})
+        case LogOut():
+            await client.log_out()
+            return state
         case FindKeys():
             return await _find_keys(state, client, plan)
         case DeleteKey(user, id):
@@ -86,7 +118,7 @@ def _declared(state: UserState, name: str) -> ApiKey:
 async def _create(state: UserState, client: PocketID, plan: Create) -> tuple[User, bool]:
     """Create the user, or return the one with this ID, username or email. An earlier response may have been lost."""
     # The server trusts the flag that an administrator sends. A placeholder address is never verified.
-    verified = "email" in state.managed and await client.verifies_all_emails()
+    verified = "email" in state.managed and await _is_verified(state, client)
 
     try:
         return await client.create_user({**state.create_body, "emailVerified": verified}), True
@@ -95,6 +127,12 @@ async def _create(state: UserState, client: PocketID, plan: Create) -> tuple[Use
         if existing is None:
             raise
         return existing, was_created_here(state.with_found(existing))
+
+
+async def _is_verified(state: UserState, client: PocketID) -> bool:
+    """Whether a new email address counts as verified."""
+    declared: bool | None = state.managed.get("emailVerified")
+    return await client.verifies_all_emails() if declared is None else declared
 
 
 async def _find_existing(state: UserState, client: PocketID, plan: Create) -> User | None:
@@ -116,11 +154,26 @@ async def _create_key(state: UserState, client: PocketID, plan: CreateKey) -> Us
     key = _declared(state, plan.name)
     mark = state.resource.status.pending_api_key_mark
     assert mark, "decide has it written down first"
-    result = await client.create_api_key_for_user(plan.id, key.name, expiry_of(key, state.now), described(key, mark))
+    scopes = declared_scopes(key) or await _undeclared_scopes(state, client, key)
+    expiry = expiry_of(key, state.now)
+    result = await client.create_api_key_for_user(plan.id, key.name, expiry, described(key, mark), scopes)
     _counted(state, "created")
     return replace(
         state, created_keys={**state.created_keys, key.name: result}, key_ids=state.key_ids | {result.key.id}
     )
+
+
+async def _undeclared_scopes(state: UserState, client: PocketID, key: ApiKey) -> tuple[str, ...]:
+    """Choose the scopes of a key that declares none. A renewed key gets no scope that its predecessor lacks."""
+    user = state.found
+    if user is None or Feature.KEY_SCOPES in state.lacks:
+        return ()
+
+    scopes = default_scopes(is_admin=user.is_admin)
+    if held := state.held(key):
+        before = next((item.scopes for item in await client.list_api_keys(user.id) if item.id == held.id), held.scopes)
+        scopes = scopes.intersection(before or scopes)
+    return tuple(sorted(scopes))
 
 
 async def _find_keys(state: UserState, client: PocketID, plan: FindKeys) -> UserState:
@@ -211,8 +264,9 @@ def _with_declared_keys(state: UserState, key_secret: KeySecret) -> KeySecret:
             replaced = (before.id,) if before else ()
             ends = (result.key.expires_at or expiry_of(key, state.now)).isoformat()
             made = state.now.isoformat(timespec="seconds")
-            held.append(StoredKey(key.name, result.key.id, entry, ends, made, key.expires_at or "", former + replaced))
+            stored = StoredKey(key.name, result.key.id, entry, ends, made, key.expires_at or "", former + replaced)
+            held.append(replace(stored, scopes=declared_scopes(key) or (before.scopes if before else ())))
         elif before is not None:
-            held.append(replace(before, former=former))
+            held.append(replace(before, former=former, scopes=state.new_scopes.get(before.id, before.scopes)))
 
     return replace(key_secret, held=tuple(held), data=data)

@@ -3,6 +3,7 @@
 Adopted users get no login link, because anyone who can read the Secret could then log in as them.
 """
 
+from collections.abc import Iterator
 from datetime import timedelta
 from typing import Final
 
@@ -10,8 +11,10 @@ from moorage.core.outcome import Done, Outcome, Stalled, Waiting
 from moorage.core.timestamps import format_timestamp
 from moorage.pocketid.lifecycle.claims import (
     MANAGED_CLAIMS,
+    claims_are_accepted,
     claims_are_exact,
     remove_undeclared_claims,
+    set_claims,
 )
 from moorage.pocketid.lifecycle.deletion import (
     check_unrecorded_create,
@@ -32,12 +35,15 @@ from moorage.pocketid.lifecycle.rules import (
     outcome_of,
     record_binding,
     record_ownership,
+    supported,
 )
-from moorage.pocketid.lifecycle.state import REFUSED_POLL, PatchStatus, SetClaims
+from moorage.pocketid.lifecycle.state import REFUSED_POLL, PatchStatus
 from moorage.pocketid.rest.models import STATIC_KEY_OWNER, User, nfc
+from moorage.pocketid.rest.version import Feature
 from moorage.pocketid.restrictions import RESTRICTION_KEPT
+from moorage.pocketid.tenancy.authorization import deny_if_untrusted
 from moorage.pocketid.types.references import ALLOW_WEAKER
-from moorage.pocketid.types.user import ADOPT
+from moorage.pocketid.types.user import ADOPT, Spec
 from moorage.runtime.ownership import name_conflict_advice
 from moorage.runtime.spec import Event, Finalized
 
@@ -50,18 +56,22 @@ from .decide_keys import (
     revoke_all_keys,
     revoke_promoted_user_keys,
     revoke_stray_keys,
+    scopes_are_current,
     store_new_keys,
 )
 from .keys import encoded
 from .retention import new_mark, without_marks
-from .state import Create, CreateLink, Plan, Update, UserState, WriteData
+from .state import Create, CreateLink, LogOut, Plan, Update, UserState, WriteData
 
 LINK_LIFE: Final = timedelta(minutes=60)
+_REMOVALS: Final = (("disabled", True), ("isAdmin", False), ("emailVerified", False))
 
 
 def decide(state: UserState) -> Plan | Outcome | Finalized:
     rules = _rules_for(state)
     result: Plan | Outcome | Finalized = first_untried_plan(rules, state)
+    if isinstance(result, Outcome | Finalized) and state.is_logged_in:
+        return LogOut()
     if isinstance(result, Done) and state.link_until is not None:
         return Done(after=min(state.resync, (state.link_until - state.now).total_seconds() + 1))
     return result
@@ -169,6 +179,15 @@ def settings_are_current(state: UserState) -> Decision[Plan]:
     return Update(user.id, wrong) if wrong else None
 
 
+def access_is_removed(state: UserState) -> Decision[Plan]:
+    """Disable or demote a user even if the server has refused another field of the update, such as the locale."""
+    user = state.found
+    if user is None or user.ldap_id:
+        return None
+    removals = tuple(name for name in drifted(state) if (name, state.managed[name]) in _REMOVALS)
+    return Update(user.id, removals) if removals else None
+
+
 def _is_from_directory(user: User, field: str) -> bool:
     return bool(user.ldap_id) and field != "locale"
 
@@ -185,6 +204,9 @@ def drifted(state: UserState) -> tuple[str, ...]:
 
 
 def create_login_link(state: UserState) -> Decision[Plan]:
+    if not state.resource.spec.login_code_on_create:
+        return None
+
     user = state.found
     end = state.link_until
     if user is None or end is None or state.link is not None or user.id != state.desired_id or user.disabled:
@@ -212,6 +234,20 @@ def directory_agrees(state: UserState) -> Decision[Plan]:
         return None
     message = f"the directory (LDAP) manages user {user.username!r}: change {fields} there, and here to match"
     return Waiting("ManagedByDirectory", message, after=REFUSED_POLL)
+
+
+def verification_is_permitted(state: UserState) -> Decision[Plan]:
+    if not state.resource.spec.email_verified or state.may_verify_email:
+        return None
+    if denial := deny_if_untrusted(state, "spec.emailVerified vouches for an email address"):
+        return Waiting("NotPermitted", denial, after=state.resync)
+    return Waiting("ValueNotFound", "spec.emailVerified needs the address in spec.email", after=state.resync)
+
+
+def _newer_fields(spec: Spec) -> Iterator[tuple[str, Feature]]:
+    for index, key in enumerate(spec.api_keys or ()):
+        if key.scopes:
+            yield f"spec.apiKeys[{index}].scopes", Feature.KEY_SCOPES
 
 
 def report_kept_restrictions(state: UserState) -> Decision[Plan]:
@@ -244,12 +280,17 @@ RULES: Final[tuple[Rule[UserState, Plan], ...]] = (
     revoke_stray_keys,
     record_disabling,
     settings_are_current,
+    access_is_removed,
     claims_are_exact,
     create_login_link,
     data_is_written,
     prune_key_secrets,
+    scopes_are_current,
     create_keys,
+    supported(_newer_fields),
     directory_agrees,
+    verification_is_permitted,
+    claims_are_accepted,
     report_kept_restrictions,
 )
 
@@ -296,7 +337,7 @@ def mark_retained_user(state: UserState) -> Decision[Plan]:
     user = _editable_user(state)
     if user is None or user.ldap_id or not state.disables_on_deletion or state.own_mark:
         return None
-    return SetClaims(user.id, (*without_marks(user.claims), new_mark(user, state.resource)))
+    return set_claims(state, (*without_marks(user.claims), new_mark(user, state.resource)))
 
 
 def remove_access(state: UserState) -> Decision[Plan]:

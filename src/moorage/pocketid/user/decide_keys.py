@@ -10,7 +10,8 @@ from moorage.pocketid.tenancy.authorization import marker_for_uid
 from moorage.pocketid.types.user import token_location
 
 from .authorization import denial_reason
-from .state import CreateKey, DeleteKey, FindKeys, Plan, UserState, WriteKeys
+from .keys import declared_scopes
+from .state import CreateKey, DeleteKey, FindKeys, Plan, SetScopes, UserState, WriteKeys
 
 
 def _revoking(state: UserState, ids: frozenset[str]) -> list[FindKeys | DeleteKey]:
@@ -71,6 +72,24 @@ def prune_key_secrets(state: UserState) -> Decision[Plan]:
         for held in key_secret.held:
             if declared.get(held.name) != (name, held.entry) or state.dropped.intersection(held.former):
                 return WriteKeys(name, (held.id, *held.former))
+    return None
+
+
+def scopes_are_current(state: UserState) -> Decision[Plan]:
+    """Change a key's scopes in place, and then record them on its Secret, so that a resync needs no login."""
+    user = state.owned
+    if user is None or user.disabled:
+        return None
+
+    refused = [plan for plan, _ in state.failed]
+    for key in state.writable_keys:
+        held = state.held(key)
+        if held is None or not key.scopes or held.scopes == declared_scopes(key):
+            continue
+        if held.id in state.new_scopes:
+            return WriteKeys(token_location(state.resource, key)[0], (held.id, "scopes"))
+        if (plan := SetScopes(user.id, held.id, declared_scopes(key))) not in refused:
+            return plan
     return None
 
 

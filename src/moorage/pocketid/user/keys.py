@@ -15,6 +15,14 @@ RECORD: Final = f"{GROUP}/api-keys"
 """Annotation with the user ID and each `StoredKey` as JSON. It contains no tokens."""
 DEFAULT_LIFETIME: Final = timedelta(days=365)
 RENEW_BEFORE: Final = timedelta(days=30)
+_ACCOUNT_SCOPES: Final = frozenset({
+    "account:read", "account:write", "account:passkeys", "account:api-keys", "account:apps", "account:audit-logs",
+})  # fmt: skip
+_ADMIN_SCOPES: Final = frozenset({
+    "users:read", "users:write", "users:login-codes", "users:invite", "groups:read", "groups:write", "clients:read",
+    "clients:write", "claim-mapping-policies:read", "claim-mapping-policies:write", "apis:read", "apis:write",
+    "config:read", "config:write", "audit-logs:read",
+})  # fmt: skip
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,6 +34,7 @@ class StoredKey:
         ends, made: RFC 3339 expiry and creation times; may be empty for an inherited key.
         declared_end: the spec's `expiresAt` at creation, if any.
         former: IDs of replaced keys that are still on the server.
+        scopes: those that the spec last declared, if any.
     """
 
     name: str
@@ -35,6 +44,7 @@ class StoredKey:
     made: str
     declared_end: str = ""
     former: tuple[str, ...] = ()
+    scopes: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +114,10 @@ def supplies_tokens(user: PocketIDUser, secret: JsonObject) -> bool:
 def _read(text: str) -> tuple[str, tuple[StoredKey, ...]]:
     try:
         record = json.loads(text)
-        held = [StoredKey(**{**item, "former": tuple(item.get("former") or ())}) for item in record["keys"]]
+        held = [
+            StoredKey(**{**item, "former": tuple(item.get("former") or ()), "scopes": tuple(item.get("scopes") or ())})
+            for item in record["keys"]
+        ]
         return str(record["user"]), tuple(held)
     except ValueError, TypeError, KeyError, AttributeError:
         return "", ()
@@ -119,6 +132,15 @@ def is_due(key: ApiKey, held: StoredKey | None, now: datetime) -> bool:
 
 def expiry_of(key: ApiKey, now: datetime) -> datetime:
     return datetime.fromisoformat(key.expires_at) if key.expires_at else (now + DEFAULT_LIFETIME).replace(microsecond=0)
+
+
+def declared_scopes(key: ApiKey) -> tuple[str, ...]:
+    return tuple(sorted(key.scopes or ()))
+
+
+def default_scopes(*, is_admin: bool) -> frozenset[str]:
+    """All scopes that a login code can give to a key. Before version 3, every key had all of its user's rights."""
+    return _ACCOUNT_SCOPES | _ADMIN_SCOPES if is_admin else _ACCOUNT_SCOPES
 
 
 def described(key: ApiKey, mark: str) -> str:

@@ -6,9 +6,16 @@ from typing import Any, Final
 
 from moorage.core.outcome import Outcome
 from moorage.pocketid.lifecycle.claims import MANAGED_CLAIMS, managed_claim_keys
-from moorage.pocketid.lifecycle.report import SHARED_EVENTS, SHARED_REASONS, build_report, optional_timestamp
+from moorage.pocketid.lifecycle.report import (
+    SHARED_EVENTS,
+    SHARED_REASONS,
+    build_report,
+    optional_timestamp,
+    with_warning,
+)
+from moorage.pocketid.rest.version import Feature
 from moorage.pocketid.types.references import READY
-from moorage.pocketid.types.user import token_location
+from moorage.pocketid.types.user import ADMIN_ACCESS, token_location
 from moorage.runtime.spec import Event, Report
 
 from .authorization import denial_reason
@@ -28,13 +35,14 @@ REASONS: Final = {
 """Condition reasons, for the generated reference."""
 EVENTS: Final = (
     "UserCreated", "UserAdopted", "UserUpdated", "UserDeleted", "APIKeyDeleted", "Retained", "ValueNotFound",
-    "ForeignSecret", "ManagedByDirectory", "NotPermitted", "AdoptionBlocked", "RestrictionKept", *SHARED_EVENTS,
+    "ForeignSecret", "ManagedByDirectory", "NotPermitted", "AdoptionBlocked", "RestrictionKept", "KeyWithoutScopes",
+    *SHARED_EVENTS,
 )  # fmt: skip
 """Event reasons, for the generated reference."""
 
 
 def report(state: UserState, outcome: Outcome) -> Report:
-    done = build_report(state, outcome, _status(state))
+    done = with_warning(build_report(state, outcome, _status(state)), "KeyWithoutScopes", _scope_warning(state))
     if state.owned is None or not state.owned.disabled or not state.stray_keys:
         return done
     message = (
@@ -42,6 +50,15 @@ def report(state: UserState, outcome: Outcome) -> Report:
         " deleted once the user is enabled"
     )
     return replace(done, events=(*done.events, Event("Warning", "LeftBehind", message)))
+
+
+def _scope_warning(state: UserState) -> str:
+    names = ", ".join(key.name for key in state.writable_keys if not key.scopes)
+    if not names or state.owned is None or Feature.KEY_SCOPES in state.lacks:
+        return ""
+
+    warning = f"API keys {names} declare no scopes, and may have all of the user's rights; set spec.apiKeys[].scopes"
+    return f"{warning}. A new or renewed key lacks {ADMIN_ACCESS}" if state.owned.is_admin else warning
 
 
 def _status(state: UserState) -> dict[str, Any]:
@@ -55,7 +72,8 @@ def _status(state: UserState) -> dict[str, Any]:
     claims = sorted(user.claims, key=lambda item: item.key)
     claim_keys = managed_claim_keys(state.resource, claims, expects_late_request=state.expects_late_request)
     inherited_link = state.resource.status.one_time_login_token is not None
-    owed = end is not None and (user.id == state.desired_id or inherited_link)
+    gets_link = user.id == state.desired_id and state.resource.spec.login_code_on_create
+    owed = end is not None and (gets_link or inherited_link)
     return {
         "userID": user.id,
         "createdUserID": user.id if state.owns_created_user else None,

@@ -14,6 +14,7 @@ from moorage.core.timestamps import format_timestamp
 from moorage.pocketid.lifecycle.claims import desired_claims, sorted_claims
 from moorage.pocketid.lifecycle.state import ExternalResourceState, RequestFailure, SharedPlan
 from moorage.pocketid.rest.models import Claim, CreatedApiKey, User, nfc
+from moorage.pocketid.rest.version import Feature
 from moorage.pocketid.restrictions import Consent, Restriction
 from moorage.pocketid.tenancy.authorization import initial_name, ownership_marker
 from moorage.pocketid.types.user import DATA_SUFFIX, ApiKey, PocketIDUser, token_location
@@ -94,7 +95,20 @@ class DeleteKey:
     id: str
 
 
-Plan = SharedPlan | Create | Update | CreateLink | WriteData | CreateKey | WriteKeys | FindKeys | DeleteKey
+@dataclass(frozen=True, slots=True)
+class SetScopes:
+    user: str
+    id: str
+    scopes: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class LogOut:
+    """End the session in which the user's keys were managed."""
+
+
+KeyPlan = CreateKey | WriteKeys | FindKeys | DeleteKey | SetScopes
+Plan = SharedPlan | Create | Update | CreateLink | WriteData | KeyPlan | LogOut
 
 
 @dataclass(frozen=True)
@@ -106,10 +120,12 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
         data: the profile Secret.
         foreign: output Secrets that belong to others.
         link, created_keys, dropped: the login code and keys created, and the key IDs deleted, in this reconcile.
+        new_scopes: the scopes that this reconcile gave to existing keys, by ID.
         key_ids: IDs of all managed keys.
         pending_mark: the marker of keys that an earlier reconcile may have left unrecorded.
         supplied: Secrets in which the user provides existing tokens.
         expects_late_request: an unanswered request may still change the user.
+        is_logged_in: this reconcile has opened a session of the user.
     """
 
     now: datetime = _BEGINNING
@@ -121,10 +137,12 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
     link: SecretText | None = None
     created_keys: Mapping[str, CreatedApiKey] = field(default_factory=dict)
     dropped: frozenset[str] = frozenset()
+    new_scopes: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     key_ids: frozenset[str] = frozenset()
     pending_mark: str | None = None
     supplied: frozenset[str] = frozenset()
     expects_late_request: bool = False
+    is_logged_in: bool = False
 
     @property
     def abandons(self) -> bool:
@@ -196,16 +214,19 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
 
     @property
     def due_keys(self) -> list[ApiKey]:
-        """Keys to create. A disabled user cannot get any."""
+        """Keys to create."""
+        return [key for key in self.writable_keys if is_due(key, self.held(key), self.now)]
+
+    @property
+    def writable_keys(self) -> list[ApiKey]:
+        """A disabled user gets no keys. A key with scopes waits for a server that enforces them."""
         declared = () if self.resource.spec.disabled else self.resource.spec.api_keys or ()
         managed = (key for key in declared if token_location(self.resource, key)[0] not in self.supplied)
-        return [key for key in managed if is_due(key, self.held(key), self.now)]
+        return [key for key in managed if not (key.scopes and Feature.KEY_SCOPES in self.lacks)]
 
     @property
     def key_failure(self) -> RequestFailure | None:
-        return next(
-            (item for plan, item in self.failed if isinstance(plan, CreateKey | WriteKeys | FindKeys | DeleteKey)), None
-        )
+        return next((item for plan, item in self.failed if isinstance(plan, KeyPlan)), None)
 
     def held(self, key: ApiKey) -> StoredKey | None:
         name, entry = token_location(self.resource, key)
@@ -251,7 +272,14 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
         kept = {name: nfc(value) for name, value in declared.items() if value is not None}
         if self.found is not None and self.found.display_name == ownership_marker(self):
             kept.setdefault("displayName", kept["username"])
+        if spec.email_verified is False or (spec.email_verified and self.may_verify_email):
+            access["emailVerified"] = spec.email_verified
         return kept | access
+
+    @property
+    def may_verify_email(self) -> bool:
+        """Applications trust a verified address, so it must be one that a trusted namespace has declared."""
+        return self.binding.trusted and self.values is not None and self.values.email is not None
 
     @cached_property
     def create_body(self) -> dict[str, Any]:

@@ -13,6 +13,7 @@ from moorage.pocketid.validation import (
     boolean_annotations,
     claims,
     limit,
+    lines,
     one_line,
     renamed,
     same_instance_siblings,
@@ -29,6 +30,7 @@ def server_limits(group: PocketIDUserGroup, _review: Review) -> Iterator[Finding
     yield from claims(group.spec.custom_claims)
     yield from one_line("spec.name", group.spec.name)
     yield from one_line("spec.friendlyName", group.spec.friendly_name)
+    yield from lines("spec.notes", group.spec.notes)
 
 
 def limits(group: PocketIDUserGroup) -> Iterator[str]:

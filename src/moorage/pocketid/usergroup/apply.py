@@ -13,7 +13,7 @@ from moorage.pocketid.rest.models import Group
 from moorage.runtime.context import ReconcileContext
 
 from .observe import EXTERNAL_KIND
-from .state import Create, GroupState, Plan, Rename, SetMembers
+from .state import Create, GroupState, Plan, Rename, SetMembers, SetNotes
 
 
 async def apply(ctx: ReconcileContext, state: GroupState, plan: Plan) -> GroupState:
@@ -32,6 +32,9 @@ async def _apply_plan(ctx: ReconcileContext, state: GroupState, plan: Plan) -> G
             keeps_name = state.found is not None and state.found.name == name
             message = f"set the friendly name to {friendly_name!r}" if keeps_name else f"renamed group to {name!r}"
             return record_update(EXTERNAL_KIND, state, groups, result, message)
+        case SetNotes(id, notes):
+            result = await client.update_user_group_notes(id, notes)
+            return record_update(EXTERNAL_KIND, state, groups, result, f"set notes of group {state.name!r}")
         case SetClaims(id, claims):
             response = await client.update_user_group_custom_claims(id, claims)
             assert state.found is not None

@@ -7,8 +7,10 @@ from moorage.core.listing import join_limited
 from moorage.core.outcome import Outcome, Waiting
 from moorage.pocketid.lifecycle.claims import (
     MANAGED_CLAIMS,
+    claims_are_accepted,
     claims_are_exact,
     remove_undeclared_claims,
+    set_claims,
 )
 from moorage.pocketid.lifecycle.deletion import (
     before_deletion,
@@ -24,17 +26,19 @@ from moorage.pocketid.lifecycle.rules import (
     instance_is_selected,
     record_binding,
     record_origin,
+    supported,
     sync_finalizer,
     within_limits,
 )
-from moorage.pocketid.lifecycle.state import REFUSED_POLL, PatchStatus, SetClaims
+from moorage.pocketid.lifecycle.state import REFUSED_POLL, PatchStatus
 from moorage.pocketid.rest.models import Claim
-from moorage.pocketid.tenancy.authorization import OwnershipProof, initial_name
+from moorage.pocketid.rest.version import Feature
+from moorage.pocketid.tenancy.authorization import OwnershipProof, deny_if_untrusted, initial_name
 from moorage.pocketid.types.usergroup import CLIENT_FINALIZER, CLIENT_NOT_FOUND
 from moorage.runtime.spec import Event, Finalized
 
 from .admission import limits
-from .state import Create, GroupState, Plan, Rename, SetMembers
+from .state import Create, GroupState, Plan, Rename, SetMembers, SetNotes
 
 OWNERSHIP: Final = OwnershipProof("group", "groupID", attrgetter("friendly_name"))
 
@@ -60,6 +64,7 @@ def directory_agrees(state: GroupState) -> Decision[Plan]:
     differs = {
         "name": group.name != state.name,
         "friendlyName": declares_friendly_name and group.friendly_name != state.friendly_name,
+        "notes": state.notes not in (None, group.notes),
         "users": not state.members <= (group.users or frozenset()),
     }
     wrong = [name for name in differs if differs[name]]
@@ -75,6 +80,13 @@ def names_are_current(state: GroupState) -> Decision[Plan]:
     if group is None or group.ldap_id or (group.name, group.friendly_name) == (state.name, state.friendly_name):
         return None
     return Rename(group.id, state.name, state.friendly_name)
+
+
+def notes_are_current(state: GroupState) -> Decision[Plan]:
+    group = state.found
+    if group is None or group.ldap_id or state.notes is None or state.notes == group.notes:
+        return None
+    return SetNotes(group.id, state.notes)
 
 
 def record_new_members(state: GroupState) -> Decision[Plan]:
@@ -102,6 +114,13 @@ def users_are_found(state: GroupState) -> Decision[Plan]:
     if staying := (state.managed_members - state.members) & _desired_members(state):
         message += f"; no members are removed until all userRefs resolve ({len(staying)} would be)"
     return Waiting("UserNotFound", message, after=state.resync)
+
+
+def members_are_permitted(state: GroupState) -> Decision[Plan]:
+    if not state.barred:
+        return None
+    action = "spec.users adds an administrator to a group of a client that may use Pocket-ID's built-in API"
+    return Waiting("NotPermitted", deny_if_untrusted(state, action), after=state.resync)
 
 
 def clients_are_found(state: GroupState) -> Decision[Plan]:
@@ -139,7 +158,11 @@ RULES: Final[tuple[Rule[GroupState, Plan], ...]] = (
     claims_are_exact,
     record_new_members,
     members_are_current,
+    notes_are_current,
     directory_agrees,
+    members_are_permitted,
+    claims_are_accepted,
+    supported(lambda spec: [("spec.notes", Feature.GROUP_NOTES)] if spec.notes else []),
     users_are_found,
     clients_are_found,  # last, so that its reason means that everything else is applied
 )
@@ -173,8 +196,8 @@ def remove_added_claims(state: GroupState) -> Decision[Plan]:
     assert state.found is not None
     managed = state.resource.status.managed_claim_keys or ()
     present = state.found.claims
-    kept = tuple(item for item in present if item.key not in managed or state.was_adopted_with(_claim_entry(item)))
-    return None if kept == present else SetClaims(state.found.id, kept)
+    kept = [item for item in present if item.key not in managed or state.was_adopted_with(_claim_entry(item))]
+    return set_claims(state, kept)
 
 
 def retain_ldap_group(state: GroupState) -> Decision[Plan]:

@@ -1,4 +1,4 @@
-"""Observe a group. In steady state this uses the shared list, plus one request if it declares members."""
+"""Observe a group. In steady state this uses the shared list, plus one request if it declares members or notes."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -84,6 +84,30 @@ async def _observe_server(
         state = _with_inherited(ctx, await _with_members(ctx, state, client))
     if _needs_refetch(state):
         state = await refetch(state, search)
+    return await _without_barred_members(ctx, state, client)
+
+
+async def _without_barred_members(ctx: ReconcileContext, state: GroupState, client: PocketID) -> GroupState:
+    """Keep an untrusted namespace from adding an administrator to a group of a client with the built-in API.
+
+    That client could then act with the administrator's rights. The server allows it, because it trusts Moorage's key.
+    """
+    group = state.found
+    if state.binding.trusted or group is None or not group.client_ids:
+        return state
+
+    joining = state.members - (group.users or frozenset())
+    if not joining:
+        return state
+
+    admins = server_cache(ctx, client.url).users.matching(lambda user: user.is_admin and user.id in joining)
+    barred = frozenset(user.id for user in admins)
+    try:
+        for id in sorted(group.client_ids) if barred else ():
+            if await client.may_use_built_in_api(id):
+                return replace(state, members=state.members - barred, barred=barred)
+    except PocketIDError as error:
+        return replace(state, lookup_failure=failure_of(error))
     return state
 
 
@@ -101,6 +125,8 @@ def _with_inherited(ctx: ReconcileContext, state: GroupState) -> GroupState:
 def _needs_refetch(state: GroupState) -> bool:
     if state.members or state.missing or state.managed_members or state.known_id is None:
         return True
+    if state.notes is not None:
+        return True  # the list lacks them
     result = decide(state)
     return not isinstance(result, Outcome | Finalized | PatchStatus)
 

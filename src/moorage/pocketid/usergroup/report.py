@@ -26,7 +26,7 @@ EVENTS: Final = (
     "NotPermitted", "UserNotFound", *SHARED_EVENTS,
 )  # fmt: skip
 """Event reasons, for the generated reference."""
-_AFTER_MEMBERS: Final = ("UserNotFound", CLIENT_NOT_FOUND)
+_AFTER_MEMBERS: Final = ("UnsupportedVersion", "UserNotFound", CLIENT_NOT_FOUND)
 """Reasons of the rules that run once the members are written."""
 
 

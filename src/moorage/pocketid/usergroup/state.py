@@ -6,6 +6,7 @@ from functools import cached_property
 from moorage.pocketid.lifecycle.claims import desired_claims, sorted_claims
 from moorage.pocketid.lifecycle.state import ReleasableState, SharedPlan
 from moorage.pocketid.rest.models import Claim, Group, nfc
+from moorage.pocketid.rest.version import Feature
 from moorage.pocketid.tenancy.listed_clients import Unresolved
 from moorage.pocketid.types.usergroup import PocketIDUserGroup
 
@@ -27,6 +28,12 @@ class Rename:
 
 
 @dataclass(frozen=True, slots=True)
+class SetNotes:
+    id: str
+    notes: str
+
+
+@dataclass(frozen=True, slots=True)
 class SetMembers:
     """Replace all members. `users` includes the unmanaged ones."""
 
@@ -34,7 +41,7 @@ class SetMembers:
     users: frozenset[str]
 
 
-Plan = SharedPlan | Create | Rename | SetMembers
+Plan = SharedPlan | Create | Rename | SetNotes | SetMembers
 
 
 @dataclass(frozen=True)
@@ -46,6 +53,7 @@ class GroupState(ReleasableState[PocketIDUserGroup, Group]):
         inherited: those that a previous owner added.
         missing: an error message for each unresolved user.
         unresolved_refs: a `userRefs` entry is unresolved. It could be any member, so none is removed.
+        barred: declared administrators whom the namespace may not add. They are not in `members`.
         clients: IDs of the listed clients.
         unresolved_clients: entries of that list that restrict no client.
         expects_late_request: an unanswered request may still add a member, so a removed one stays recorded.
@@ -55,6 +63,7 @@ class GroupState(ReleasableState[PocketIDUserGroup, Group]):
     inherited: frozenset[str] = frozenset()
     missing: tuple[str, ...] = ()
     unresolved_refs: bool = False
+    barred: frozenset[str] = frozenset()
     clients: tuple[str, ...] = ()
     unresolved_clients: tuple[Unresolved, ...] = ()
     expects_late_request: bool = False
@@ -66,6 +75,12 @@ class GroupState(ReleasableState[PocketIDUserGroup, Group]):
     @cached_property
     def friendly_name(self) -> str:
         return nfc(self.resource.spec.friendly_name or self.name)
+
+    @cached_property
+    def notes(self) -> str | None:
+        """The declared notes, or None if they are not managed."""
+        declared = self.resource.spec.notes
+        return None if declared is None or Feature.GROUP_NOTES in self.lacks else nfc(declared)
 
     @cached_property
     def claims(self) -> tuple[Claim, ...]:
