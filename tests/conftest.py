@@ -15,10 +15,11 @@ from urllib.parse import urlsplit
 import pytest
 import uvloop
 from hypothesis import settings
-from tests.fakes.pocketid.openapi import VIOLATIONS
 from tests.samples import mark_cases_outside_samples
 
 from moorage.http.ssrf import FetchFailed, Guard
+
+pytest_plugins = ["tests.fakes.pocketid.plugin"]
 
 E2E_FIXTURES = frozenset({"machine", "real_keystone", "real_rule_processor"})
 """Fixtures that need root or Debian packages: the sandboxing node, Keystone and its rule processor."""
@@ -70,15 +71,6 @@ def pytest_collection_finish() -> None:
 def update_cases(request: pytest.FixtureRequest) -> bool:
     """Whether the golden files are written instead of compared."""
     return bool(request.config.getoption("--update-cases"))
-
-
-@pytest.fixture(autouse=True)
-def exchanges_follow_the_pocketid_document():
-    """Fail the test during which a fake Pocket-ID saw a request or response that its OpenAPI document forbids."""
-    yield
-    found, VIOLATIONS[:] = sorted(set(VIOLATIONS)), []
-    if found:
-        pytest.fail("\n".join(["against Pocket-ID's OpenAPI document:", *found]), pytrace=False)
 
 
 @pytest.fixture(autouse=True, scope="session")

@@ -197,7 +197,7 @@ class Harness:
         """Wait until the operator has listed the clients `count` more times, and so has observed every object."""
 
         def lists() -> int:
-            return sum(entry.method == "GET" and entry.path == "/api/oidc/clients" for entry in list(self.fake.journal))
+            return sum(entry.method == "GET" and entry.target == "clients" for entry in list(self.fake.journal))
 
         expected = lists() + count
         poll(lambda: lists() >= expected, what="the operator has listed the clients again", limit=120)

@@ -32,7 +32,7 @@ WHERE = ("-n", NAMESPACE)
 @pytest.fixture(scope="module")
 def env(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Harness]:
     """Apply both examples and a user, and wait until they are Ready. The file `metrics` holds the metrics URL."""
-    folder, fake, port = tmp_path_factory.mktemp("commands"), Fake("2.17.0"), free_port()
+    folder, fake, port = tmp_path_factory.mktemp("commands"), Fake(), free_port()
     up = machine(folder, {"RESYNC_INTERVAL": "2s"}, "--metrics-bind", f"127.0.0.1:{port}")
     with running(fake) as url, up as kubeconfig:
         found = Harness(fake, url, kubeconfig, folder)

@@ -31,7 +31,7 @@ LOGO = "https://icons.example.org/{{name}}.png"
 
 @contextmanager
 def populated_server(folder: Path, kubeconfig: Path) -> Iterator[Harness]:
-    fake = Fake("2.17.0", config={"autoCreateOidcClientSecret": "false"})
+    fake = Fake(config={"autoCreateOidcClientSecret": "false"})
     with running(fake) as url:
         populate(fake, url)
         yield Harness(fake, url, kubeconfig, folder)

@@ -73,7 +73,7 @@ def test_unreachable_server_or_rejected_key_exits_3(moorage: Run, fake: tuple[Fa
 
 def test_rate_limited_request_is_retried(moorage: Run, fake: tuple[Fake, str]) -> None:
     server, url = fake
-    struck = server.faults.add("rate_limit", method="GET", path="/api/users", times=2)
+    struck = server.faults.add("rate_limit", method="GET", path="users", times=2)
     done = moorage("pocketid", "export", "--url", url, "--api-key-file", "-", given=API_KEY)
     server.faults.clear()
     assert (done.returncode, struck.fired) == (0, 2), done.stderr

@@ -30,7 +30,7 @@ def resource(kind, name, **spec):
 
 @pytest.mark.slow
 def test_rehearsal_does_not_enable_a_leaver(tmp_path):
-    fake = Fake("2.17.0")
+    fake = Fake()
     copy = tmp_path / "copy"
     copy.mkdir()
     user = resource("PocketIDUser", "ann", email={"value": "ann@example.org"}, firstName={"value": "Old"})
@@ -72,7 +72,7 @@ def test_rehearsal_does_not_enable_a_leaver(tmp_path):
             assert "gina" in resume().stdout
             poll(lambda: "gina" not in env.moorage("get", "PocketIDUser", "-A").stdout, what="the deletion ends")
 
-        assert not [entry for entry in fake.journal.writes() if (entry.method, entry.path) == ("POST", "/api/users")]
+        assert not [entry for entry in fake.journal.writes() if (entry.method, entry.target) == ("POST", "users")]
         [account] = [item for item in fake.store.users.values() if item.settings["username"] == "ann"]
         assert (account.settings["disabled"], account.settings["firstName"]) == (True, "New")
 
@@ -99,7 +99,7 @@ def waiting_reason(env, name):
 @pytest.mark.slow
 def test_pod_is_held_until_its_own_resource_is_resumed(tmp_path):
     held, admitted = "PodInitializing", "ContainerCreating"
-    fake = Fake("2.17.0")
+    fake = Fake()
 
     with running(fake) as url:
         external = {"url": url, "apiKeySecretRef": {"name": "key", "key": "token"}}

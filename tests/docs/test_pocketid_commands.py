@@ -33,7 +33,7 @@ WRITTEN = "https://id.example.org"
 
 @pytest.fixture(scope="module")
 def fake() -> Fake:
-    return Fake("2.17.0", config={"autoCreateOidcClientSecret": "false"})
+    return Fake(config={"autoCreateOidcClientSecret": "false"})
 
 
 @pytest.fixture(scope="module")

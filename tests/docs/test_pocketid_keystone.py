@@ -50,7 +50,7 @@ class Servers:
 
 @pytest.fixture(scope="module")
 def servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Servers]:
-    fake, folder = Fake("2.17.0"), tmp_path_factory.mktemp("pocketid-keystone")
+    fake, folder = Fake(), tmp_path_factory.mktemp("pocketid-keystone")
     with federated_machine(folder) as machine:
         tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
         tls.load_cert_chain(*machine.authority.issue(folder, "pocketid", (HOST,)))

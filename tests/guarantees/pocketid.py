@@ -42,7 +42,7 @@ class OnServer(PreparedSubject):
 
     @classmethod
     def new_stubs(cls):
-        return Fake("2.17.0")
+        return Fake()
 
     @classmethod
     @asynccontextmanager

@@ -126,7 +126,7 @@ class Site(instance.Harness):
 
     async def admin(self, method, path, body=None):
         headers = {"X-API-Key": self.fake.api_key}
-        async with self.http.request(method, f"{self.url}/api/{path}", headers=headers, json=body) as response:
+        async with self.http.request(method, self.url + self.fake.path(path), headers=headers, json=body) as response:
             response.raise_for_status()
             return await response.json()
 

@@ -48,32 +48,30 @@ class Case:
 
 
 CASES = {
-    "disabled user": Case("User", {}, {"locale": "de"}, "PUT /api/users/*", [{"disabled": True}], enabled_users),
+    "disabled user": Case("User", {}, {"locale": "de"}, "UPDATE users/*", [{"disabled": True}], enabled_users),
     "disabled and retained user": Case(
-        "User", {}, {"locale": "de"}, "PUT /api/users/*", [{"disabled": True}, DELETE], enabled_users
+        "User", {}, {"locale": "de"}, "UPDATE users/*", [{"disabled": True}, DELETE], enabled_users
     ),
     "demoted and retained user": Case(
-        "User", {}, {"admin": True}, "PUT /api/users/*", [{"admin": False}, DELETE], administrators
+        "User", {}, {"admin": True}, "UPDATE users/*", [{"admin": False}, DELETE], administrators
     ),
     "deleted administrator": Case(
-        "User", None, {"admin": True, "deletionPolicy": "Delete"}, "POST /api/users", [DELETE], administrators
+        "User", None, {"admin": True, "deletionPolicy": "Delete"}, "POST users", [DELETE], administrators
     ),
     "removed member": Case(
         "UserGroup",
         {},
         {"users": {"usernames": ["member"]}},
-        "PUT /api/user-groups/*/users",
+        "UPDATE user-groups/*/users",
         [{"users": {"usernames": []}}],
         members,
     ),
-    "deleted client": Case(
-        "OIDCClient", None, CALLBACKS, "POST /api/oidc/clients", [DELETE], lambda store: store.clients
-    ),
+    "deleted client": Case("OIDCClient", None, CALLBACKS, "POST clients", [DELETE], lambda store: store.clients),
     "removed API access": Case(
         "OIDCClient",
         CALLBACKS,
         {"apiAccess": [{"apiRef": {"name": "orders"}, "clientPermissions": ["read"]}]},
-        "PUT /api/apis/*/clients/*",
+        "UPDATE apis/*/clients/*",
         [{"apiAccess": None}],
         grants,
     ),
@@ -81,7 +79,7 @@ CASES = {
         "OIDCClient",
         CALLBACKS,
         {"scim": {"endpoint": "https://wiki.example.org/scim"}},
-        "POST /api/scim/service-provider",
+        "POST scim/service-provider",
         [{"scim": None}],
         lambda store: store.providers,
     ),
@@ -91,7 +89,7 @@ CASES = {
 @pytest.fixture
 async def env(tmp_path):
     async with harness(tmp_path, None) as created:
-        created.fake.upgrade("2.15.0")
+        created.fake.at_least("2.15.0")
         yield created
 
 
@@ -160,12 +158,12 @@ async def test_first_grant_is_revoked_although_no_leader_saw_it_succeed(env):
 
 
 async def test_late_create_makes_no_second_client(env):
-    held = await stop_with_a_held_request(env, "OIDCClient", None, CALLBACKS, "POST /api/oidc/clients")
+    held = await stop_with_a_held_request(env, "OIDCClient", None, CALLBACKS, "POST clients")
 
     async with leader(env.client, SYSTEM.controllers):
         await until(lambda: is_applied(env, "OIDCClient"))
         env.fake.journal.clear()
         held.release()
-        await until(lambda: "POST /api/oidc/clients" in env.fake.journal.lines())
+        await until(lambda: "POST clients" in env.fake.journal.calls())
 
     assert len(env.fake.store.clients) == 1

@@ -5,8 +5,10 @@ Do not add fields here: the tests must cover what users copy.
 
 import base64
 import contextlib
+import json
 import os
 import sys
+import urllib.request
 from collections.abc import AsyncIterator, Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -15,7 +17,7 @@ from typing import Any
 import aiohttp
 import yaml
 from tests.e2e.cloud import Cloud, cloud, holds
-from tests.fakes.pocketid import probes
+from tests.fakes.pocketid import probes, versions
 from tests.real.ports import free_port
 from tests.real.process import Command, running
 
@@ -37,11 +39,14 @@ RESYNC = {"RESYNC_INTERVAL": "1s"}
 def pocketid(folder: Path) -> Iterator[str]:
     """A fake Pocket-ID as a process; its URL."""
     port = free_port()
-    argv = [sys.executable, "-m", "tests.fakes.pocketid", "--port", str(port)]
+    argv = [sys.executable, "-m", "tests.fakes.pocketid", "--port", str(port), "--version", versions.default]
     path = os.pathsep.join(filter(None, (str(ROOT), os.environ.get("PYTHONPATH"))))
     env = os.environ | {"FAKE_POCKETID_API_KEY": API_KEY, "PYTHONPATH": path}
     with running(Command("pocketid", argv, folder, env), port=port):
-        yield f"http://127.0.0.1:{port}"
+        url = f"http://127.0.0.1:{port}"
+        yield url
+        with urllib.request.urlopen(f"{url}/_fake/violations") as response:
+            assert json.load(response) == {"violations": []}
 
 
 def manifests(url: str) -> list[JsonObject]:
@@ -93,16 +98,17 @@ class Deployment:
 
     # --- at Pocket-ID
 
-    async def admin(self, method: str, path: str, body: Any = None) -> Any:
+    async def admin(self, method: str, target: str, body: Any = None) -> Any:
         """Send a request with the API key, and return the decoded response."""
+        path = versions.admin_path(versions.level_of(versions.default), target)
         async with self.http.request(method, self.url + path, headers={"X-API-Key": API_KEY}, json=body) as response:
             assert response.status < 300, f"{method} {path}: {response.status}"
             return await response.json() if response.status != 204 else None
 
     async def server_client(self) -> Any:
         """The only client that Pocket-ID has."""
-        (only,) = (await self.admin("GET", "/api/oidc/clients"))["data"]
-        return await self.admin("GET", f"/api/oidc/clients/{only['id']}")
+        (only,) = (await self.admin("GET", "clients"))["data"]
+        return await self.admin("GET", f"clients/{only['id']}")
 
     async def clear_requests(self) -> None:
         """Clear the request log."""
@@ -110,10 +116,10 @@ class Deployment:
             assert response.status == 200
 
     async def requests(self, who: str = "static") -> list[str]:
-        """Return `METHOD path` for each logged request that used the API key."""
+        """Return `METHOD target` for each logged request that used the API key."""
         async with self.http.get(f"{self.url}/_fake/journal") as response:
             entries = (await response.json())["entries"]
-        return [f"{item['method']} {item['path']}" for item in entries if item["who"] == who]
+        return [f"{item['method']} {versions.target_of(item['path'])}" for item in entries if item["who"] == who]
 
     # --- as the application and its user
 
@@ -127,7 +133,7 @@ class Deployment:
 
     async def member(self) -> probes.Browser:
         """A browser in which a member of `staff` is logged in."""
-        users = (await self.admin("GET", "/api/users?search=ada"))["data"]
+        users = (await self.admin("GET", "users?search=ada"))["data"]
         body = {
             "username": "ada",
             "email": "ada@example.org",
@@ -135,9 +141,9 @@ class Deployment:
             "lastName": "L",
             "displayName": "Ada L",
         }
-        user = users[0] if users else await self.admin("POST", "/api/users", body)
-        (staff,) = (await self.admin("GET", "/api/user-groups?search=staff"))["data"]
-        await self.admin("PUT", f"/api/users/{user['id']}/user-groups", {"userGroupIds": [staff["id"]]})
+        user = users[0] if users else await self.admin("POST", "users", body)
+        (staff,) = (await self.admin("GET", "user-groups?search=staff"))["data"]
+        await self.admin("PUT", f"users/{user['id']}/user-groups", {"userGroupIds": [staff["id"]]})
         return await probes.log_in(self.http, self.url, API_KEY, user["id"])
 
 

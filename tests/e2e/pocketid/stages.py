@@ -50,8 +50,8 @@ async def namespace_deletion(open_: Open, restart: Restart) -> None:
         async with asyncio.timeout(300):
             while await _namespace_exists(env):  # noqa: ASYNC110
                 await asyncio.sleep(TICK)
-        assert (await env.admin("GET", "/api/oidc/clients"))["data"] == []
-        assert (await env.admin("GET", "/api/user-groups"))["data"] == []
+        assert (await env.admin("GET", "clients"))["data"] == []
+        assert (await env.admin("GET", "user-groups"))["data"] == []
         assert (await probes.machine_token(env.http, env.url, id, secret)).status == 401
 
 
@@ -86,7 +86,7 @@ async def _restart_while_idle(open_: Open, restart: Restart, secret: str) -> Non
 async def _wait_for_resyncs(env: Deployment) -> None:
     """Wait until the operator has listed the clients a few times. No condition reports that."""
     async with asyncio.timeout(120):
-        while (await env.requests()).count("GET /api/oidc/clients") < 3:  # noqa: ASYNC110
+        while (await env.requests()).count("GET clients") < 3:  # noqa: ASYNC110
             await asyncio.sleep(TICK)
 
 
@@ -138,11 +138,11 @@ async def _repair_deletions(env: Deployment, old: str) -> None:
     """The operator recovers when the secret, and then the whole client, is deleted in Pocket-ID."""
     row = await env.server_client()
     (held,) = row["credentials"]["secrets"]
-    await env.admin("DELETE", f"/api/oidc/clients/{row['id']}/secrets/{held['id']}")
+    await env.admin("DELETE", f"clients/{row['id']}/secrets/{held['id']}")
     new = await env.secret(other_than=old)
     assert await env.authenticates(new)
     assert not await env.authenticates(old)
-    await env.admin("DELETE", f"/api/oidc/clients/{row['id']}")
+    await env.admin("DELETE", f"clients/{row['id']}")
     again = await env.secret(other_than=new)
     await env.cloud.until(
         CLIENT, APP, lambda obj: holds("Ready")(obj) and obj["status"]["clientID"] != row["id"], limit=120
@@ -154,9 +154,7 @@ async def _repair_deletions(env: Deployment, old: str) -> None:
 async def _revert_manual_edits(env: Deployment) -> None:
     """Manual changes to the settings and the group restriction are reverted."""
     row = await env.server_client()
-    await env.admin(
-        "PUT", f"/api/oidc/clients/{row['id']}", {**row, "description": "by hand", "isGroupRestricted": False}
-    )
+    await env.admin("PUT", f"clients/{row['id']}", {**row, "description": "by hand", "isGroupRestricted": False})
     async with asyncio.timeout(120):
         while (found := await env.server_client())["description"] or not found["isGroupRestricted"]:  # noqa: ASYNC110
             await asyncio.sleep(TICK)
@@ -167,7 +165,7 @@ async def _revert_manual_edits(env: Deployment) -> None:
 async def _delete_everything(env: Deployment) -> None:
     """Deleting the resources removes the client, its credentials and the group."""
     await env.gone()
-    assert (await env.admin("GET", "/api/oidc/clients"))["data"] == []
+    assert (await env.admin("GET", "clients"))["data"] == []
     await env.cloud.client.delete(GROUP, env.cloud.key("staff"))
     await env.cloud.gone(GROUP, "staff")
-    assert (await env.admin("GET", "/api/user-groups"))["data"] == []
+    assert (await env.admin("GET", "user-groups"))["data"] == []

@@ -1,6 +1,6 @@
 """`python -m tests.fakes.pocketid`: print the URL on the first line, then serve until signalled.
 
-The API key is read from FAKE_POCKETID_API_KEY. It exits with an error if an exchange violated the OpenAPI document.
+The API key is read from FAKE_POCKETID_API_KEY.
 """
 
 from __future__ import annotations
@@ -12,9 +12,7 @@ import signal
 import sys
 
 from .fake import API_KEY, Fake
-from .openapi import VIOLATIONS
 from .server import serving
-from .versions import DEFAULT_VERSION
 
 
 def _options() -> argparse.Namespace:
@@ -23,7 +21,7 @@ def _options() -> argparse.Namespace:
     )
     parser.add_argument("--port", type=int, default=1411, help="0 takes a free one")
     parser.add_argument("--host", default="127.0.0.1")
-    parser.add_argument("--version", default=DEFAULT_VERSION, help="what it says it is, and can do")
+    parser.add_argument("--version", default="", help="what it says it is, and can do")
     parser.add_argument("--app-url", default="", help="its public address; the one it listens on unless given")
     parser.add_argument("--rate-limit", action="store_true", help="100 requests a second, 300 at once")
     parser.add_argument("--clock-offset", type=float, default=0.0, help="seconds its clock is ahead")
@@ -45,4 +43,3 @@ async def _main(options: argparse.Namespace) -> None:
 
 if __name__ == "__main__":
     asyncio.run(_main(_options()))
-    sys.exit("\n".join(VIOLATIONS) or None)

@@ -3,6 +3,7 @@
 Endpoints:
     GET    /_fake/journal        {"entries": [{number, method, path, route, who, status, body}]}
     DELETE /_fake/journal
+    GET    /_fake/violations     {"violations": [text]}, against the OpenAPI document
     POST   /_fake/faults         fields of `Fault`, e.g. {"kind": "drop_after", "method": "POST", "path": "*/secrets"}
     DELETE /_fake/faults
     POST   /_fake/server         any of version, api_key, clock_offset, forced_prefixes, logos, documents, config,
@@ -20,6 +21,7 @@ from typing import Any
 
 from .exchange import Request, Response, json_response
 from .fake import Fake
+from .openapi import VIOLATIONS
 
 PREFIX = "/_fake/"
 
@@ -51,6 +53,7 @@ def _server(fake: Fake, body: dict[str, Any]) -> None:
 _HANDLERS: dict[tuple[str, str], Callable[[Fake, Any], Any]] = {
     ("GET", "journal"): _journal,
     ("DELETE", "journal"): lambda fake, _body: fake.journal.clear(),
+    ("GET", "violations"): lambda _fake, _body: {"violations": VIOLATIONS},
     ("POST", "faults"): lambda fake, body: {"rules": len(fake.faults.rules)} if fake.faults.add(**body) else None,
     ("DELETE", "faults"): lambda fake, _body: fake.faults.clear(),
     ("POST", "server"): _server,

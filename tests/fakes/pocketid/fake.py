@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from tests.fakes.idp.keys import kept
 
+from . import versions
 from .clock import SECOND, Clock
 from .configuration import DEFAULTS, DEFAULTS_OF_V3
 from .faults import Faults, Journal
@@ -39,7 +40,7 @@ from .model import (
 )
 from .serializers import Serializer
 from .tokens import Issued
-from .versions import DEFAULT_VERSION, NEWEST, V3, Level, admin_path, level_of
+from .versions import NEWEST, V3, Level, admin_path, level_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -54,6 +55,7 @@ class Fake:
 
     Args:
         version: the reported version, which also selects features (the newest if it cannot be parsed).
+            Without it, the test's `pocketid` marker or the suite's default decides.
         level: the feature level, if different from `version`.
         zone_minutes: the time zone offset.
         limited: whether the rate limiter is on.
@@ -61,7 +63,7 @@ class Fake:
 
     def __init__(
         self,
-        version: str = DEFAULT_VERSION,
+        version: str = "",
         *,
         level: Level | None = None,
         api_key: str = API_KEY,
@@ -72,7 +74,8 @@ class Fake:
         seed: int = 0,
     ) -> None:
         self.api_key, self.app_url = api_key, app_url
-        self.version, self.level = version, level or level_of(version) or NEWEST
+        self.version = version or versions.default
+        self.level = level or level_of(self.version) or NEWEST
         self.store, self.clock, self.key = Store(), Clock(zone_minutes), kept()
         self.serialize = Serializer(self.store, self.clock, self.level, seed)
         self.faults, self.journal, self.limiter, self.issued = Faults(), Journal(), Limiter(limited), Issued()
@@ -120,6 +123,11 @@ class Fake:
             self.migrated, self.insecure_callbacks = True, False
             migrate(self)
             check_start(self)
+
+    def at_least(self, version: str) -> None:
+        """Upgrade to a version unless the server is newer, for a test that needs one of its features."""
+        if self.level < (level_of(version) or NEWEST):
+            self.upgrade(version)
 
     def path(self, target: str) -> str:
         """This version's path of an administrative target, such as `clients/wiki`."""

@@ -17,7 +17,7 @@ from urllib.parse import parse_qs, quote_plus, urlencode, urlsplit
 
 import aiohttp
 
-from .versions import NEWEST, V3, Level, admin_path, level_of
+from .versions import V3, Level, admin_path
 
 SCOPES = "openid profile email groups"
 
@@ -80,15 +80,15 @@ async def machine_token(http: aiohttp.ClientSession, url: str, client: str, secr
     return await request_token(http, url, {"grant_type": "client_credentials", **form}, (client, secret))
 
 
-async def level_at(http: aiohttp.ClientSession, url: str, api_key: str) -> Level:
-    """Ask the server for its version. A build that is no release counts as the newest."""
-    async with http.get(f"{url}/api/version/current", headers={"X-API-Key": api_key}) as response:
-        return level_of((await response.json())["currentVersion"]) or NEWEST
+async def level_at(http: aiohttp.ClientSession, url: str) -> Level:
+    """Return the first level of the server's major version, which a build that is no release does not report."""
+    async with http.get(f"{url}/livez") as response:
+        return V3 if response.status == 204 else (2, 0)
 
 
 async def log_in(http: aiohttp.ClientSession, url: str, api_key: str, user: str) -> Browser:
     """Log a user (by id) in with a login code."""
-    level = await level_at(http, url, api_key)
+    level = await level_at(http, url)
     path = admin_path(level, f"users/{user}/one-time-access-token")
     async with http.post(url + path, headers={"X-API-Key": api_key}, json={"ttl": "60m"}) as response:
         code = (await response.json())["token"]

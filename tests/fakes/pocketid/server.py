@@ -132,7 +132,12 @@ async def _serve(fake: Fake, raw: web.BaseRequest) -> web.StreamResponse:
     headers = {name.lower(): value for name, value in raw.headers.items()}
     params = dict(parse_qsl(query, keep_blank_values=True))
     request = Request(raw.method, unquote(target), params, headers, await raw.content.read())
-    reply, fault = await handle_request(fake, request)
+    try:
+        reply, fault = await handle_request(fake, request)
+    except Exception as error:
+        VIOLATIONS.append(f"{request.method} {request.path}: the fake failed with {error!r}")
+        raise
+
     if fault is not None and fault.kind in ("drop_before", "drop_after") and raw.transport is not None:
         raw.transport.abort()
     date = formatdate(fake.clock.now() / SECOND, usegmt=True)

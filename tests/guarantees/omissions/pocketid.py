@@ -153,7 +153,7 @@ class User(PocketIDExample):
         if browser is None:
             return False
         async with self.site.http.get(
-            f"{self.site.url}/api/users", headers={"Authorization": f"Bearer {browser.session}"}
+            self.site.url + self.site.fake.path("users"), headers=browser.headers
         ) as response:
             return response.ok
 

@@ -25,7 +25,9 @@ PRIVATE = {"kty": "OKP", "crv": "Ed25519", "x": "AAAA", "d": "BBBB", "kid": "k"}
 
 @pytest.fixture
 def fake() -> Fake:
-    return Fake("2.17.0")
+    fake = Fake()
+    fake.at_least("2.17.0")
+    return fake
 
 
 @pytest.fixture
@@ -89,6 +91,7 @@ async def test_machine_token_has_the_granted_permissions(pocketid: PocketID, htt
     assert (await machine_token(http, pocketid.url, "app", secret, resource=api.resource)).body["scope"] == "read"
 
 
+@pytest.mark.pocketid("2.17.0")
 async def test_newer_versions_store_public_keys_and_reject_private_ones(fake: Fake, pocketid: PocketID) -> None:
     key = SigningKey().jwk
     identity: dict[str, Any] = {"issuer": "https://i.example", "publicKeys": [{**key, "x5c": ["dropped"]}]}
@@ -110,6 +113,7 @@ async def test_newer_versions_store_public_keys_and_reject_private_ones(fake: Fa
 
 
 @pytest.mark.case("PIDX16")
+@pytest.mark.pocketid("2.14.0")
 async def test_upgrade_exposes_newer_fields(fake: Fake, pocketid: PocketID) -> None:
     fake.upgrade("2.14.0")
     await _app(pocketid)
@@ -123,18 +127,18 @@ async def test_forced_prefixes_apply_to_generated_secrets(fake: Fake, pocketid: 
     fake.forced_prefixes.extend(["same", "same", "othr"])
     await _app(pocketid)
     created = [await pocketid.create_oidc_client_secret("app") for _ in range(2)]
-    assert [item.secret.prefix for item in created] == ["same", "othr"]
+    assert [item.secret.prefix[-4:] for item in created] == ["same", "othr"]
 
 
 async def test_drop_after_commits_the_write(fake: Fake, pocketid: PocketID) -> None:
-    fake.faults.add("drop_after", method="POST", path="/api/oidc/clients")
+    fake.faults.add("drop_after", method="POST", path="clients")
     with pytest.raises(Unreachable):
         await _app(pocketid)
     assert [item.id for item in await pocketid.list_oidc_clients()] == ["app"]
 
 
 async def test_faults_honour_skip_times_and_commit(fake: Fake, pocketid: PocketID) -> None:
-    fake.faults.add("status", method="GET", path="/api/user-groups", skip=1, times=2, status=503)
+    fake.faults.add("status", method="GET", path="user-groups", skip=1, times=2, status=503)
     assert await pocketid.list_user_groups() == ()
     for _ in range(2):
         with pytest.raises(ServerFailed):

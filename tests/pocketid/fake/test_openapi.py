@@ -113,7 +113,7 @@ def test_violation_fails_the_test_that_caused_it(tmp_path):
         "def test_guilty(): VIOLATIONS.append('GET /api/wrong')\n"
         "def test_innocent(): pass\n"
     )
-    command = [sys.executable, "-m", "pytest", "-p", "tests.conftest", "-q", "-rE", str(tmp_path)]
+    command = [sys.executable, "-m", "pytest", "-p", "tests.fakes.pocketid.plugin", "-q", "-rE", str(tmp_path)]
     result = subprocess.run(command, cwd=Path(__file__).parents[3], capture_output=True, text=True, check=False)
     assert result.returncode == 1
     assert "test_guilty" in result.stdout

@@ -64,7 +64,7 @@ class Harness(BaseHarness):
         self.client.calls.clear()
         assert isinstance(await reconciler(Key(NAMESPACE, name)), Done)
         assert [call for call in self.client.calls if call[0] not in ("GET", "WATCH")] == []
-        return self.fake.journal.lines()
+        return self.fake.journal.calls()
 
     # --- user actions
 

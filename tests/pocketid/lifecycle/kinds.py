@@ -29,8 +29,8 @@ class Case:
 
 
 CASES = (
-    Case("UserGroup", GROUP_CONTROLLER, {}, "/api/user-groups", "groups", "groupID"),
-    Case("API", API_CONTROLLER, {"resource": "https://orders.example.org"}, "/api/apis", "apis", "apiID"),
+    Case("UserGroup", GROUP_CONTROLLER, {}, "user-groups", "groups", "groupID"),
+    Case("API", API_CONTROLLER, {"resource": "https://orders.example.org"}, "apis", "apis", "apiID"),
 )
 
 

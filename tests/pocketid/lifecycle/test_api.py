@@ -86,7 +86,7 @@ async def test_second_reconcile_sends_no_request(env: Harness) -> None:
         reconciler = Reconciler(CONTROLLER, ctx)
         env.fake.journal.clear()
         await reconciler(Key(NAMESPACE, NAME))
-        assert [line.split("?")[0] for line in env.fake.journal.lines()] == ["GET /api/apis"]
+        assert [line.split("?")[0] for line in env.fake.journal.calls()] == ["GET apis"]
         assert await env.steady_state_requests(reconciler, NAME) == []
 
 
@@ -106,7 +106,7 @@ async def test_api_is_adopted_by_audience_ignoring_trailing_slashes(env: Harness
 
 @pytest.mark.case("PIDX3")
 async def test_lost_create_response_causes_no_duplicate(env: Harness) -> None:
-    env.fake.faults.add("drop_after", method="POST", path="/api/apis")
+    env.fake.faults.add("drop_after", method="POST", path="apis")
     await env.create(KIND, NAME, resource=AUDIENCE + "/")
     async with env.context() as ctx:
         reconciler = Reconciler(CONTROLLER, ctx)

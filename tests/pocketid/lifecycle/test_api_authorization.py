@@ -62,7 +62,7 @@ async def test_admin_namespace_can_adopt_an_existing_api(env: Harness) -> None:
 
 @pytest.mark.case("PIDX3")
 async def test_lost_create_response_is_recovered_by_the_ownership_marker(env: Harness) -> None:
-    env.fake.faults.add("drop_after", method="POST", path="/api/apis")
+    env.fake.faults.add("drop_after", method="POST", path="apis")
     await env.create(KIND, NAME, resource=AUDIENCE)
     async with env.context() as ctx:
         reconciler = Reconciler(CONTROLLER, ctx)

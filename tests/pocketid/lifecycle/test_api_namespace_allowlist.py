@@ -101,7 +101,7 @@ async def test_grants_are_listed_only_if_there_is_an_allowlist(env: Harness) -> 
         reconciler = Reconciler(CONTROLLER, ctx)
         await reconciler(Key(NAMESPACE, NAME))
         requests = await env.steady_state_requests(reconciler, NAME)
-        assert [line.split("?")[0] for line in requests] == [f"GET /api/apis/{only_api(env).id}/clients"]
+        assert [line.split("?")[0] for line in requests] == [f"GET apis/{only_api(env).id}/clients"]
     assert granted_clients(env) == ["theirs"]
 
 
@@ -133,7 +133,7 @@ async def test_failed_revocation_is_reported_and_blocks_no_other(env: Harness) -
     await add_granted_client(env, "aa")
     await add_granted_client(env, "bb")
     env.fake.faults.add(
-        "status", method="DELETE", path=f"/api/apis/{only_api(env).id}/clients/aa", status=403, code="", times=-1
+        "status", method="DELETE", path=f"apis/{only_api(env).id}/clients/aa", status=403, code="", times=-1
     )
     await env.edit(KIND, NAME, allowedNamespaces=[])
     await env.settle(NAME)

@@ -77,7 +77,7 @@ async def test_dropped_claim_is_removed_together_with_a_profile_edit(env, kind, 
 async def test_failed_removal_is_repeated(env, kind):
     item = await kind.create_ready(env, customClaims=DECLARED)
     await env.edit(kind.KIND, kind.NAME, customClaims=None)
-    env.fake.faults.add("status", method="PUT", path="/api/custom-claims/*", status=400)
+    env.fake.faults.add("status", method="UPDATE", path="custom-claims/*", status=400)
 
     await env.reconcile_once(kind.NAME)
     assert item.claims == [ROLE]

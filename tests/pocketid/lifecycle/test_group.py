@@ -73,7 +73,7 @@ async def test_second_reconcile_reads_only_members(env: Harness) -> None:
         await reconcile_until_stable(CONTROLLER, ctx, Key(NAMESPACE, NAME))
         env.fake.journal.clear()
         await reconciler(Key(NAMESPACE, NAME))
-        assert env.fake.journal.lines() == [f"GET /api/user-groups/{group.id}"]
+        assert env.fake.journal.calls() == [f"GET user-groups/{group.id}"]
 
 
 @pytest.mark.case("PIDX6")
@@ -96,7 +96,7 @@ async def test_group_is_adopted_by_normalized_name_and_keeps_its_members(env: Ha
 
 @pytest.mark.case("PIDX3")
 async def test_lost_create_response_causes_no_duplicate(env: Harness) -> None:
-    env.fake.faults.add("drop_after", method="POST", path="/api/user-groups")
+    env.fake.faults.add("drop_after", method="POST", path="user-groups")
     await env.create(KIND, NAME)
     async with env.context() as ctx:
         reconciler = Reconciler(CONTROLLER, ctx)
@@ -261,7 +261,7 @@ async def test_allowed_clients_are_reported_but_not_written(env: Harness) -> Non
     assert ready_status(stored) == "False/ClientNotFound"
     [warning] = [event.message for event in events if event.type == "Warning"]
     assert warning.startswith("spec.allowedOIDCClients: PocketIDOIDCClient pocket-id/none does not exist")
-    assert not [line for line in env.fake.journal.lines() if "clients" in line]
+    assert not [line for line in env.fake.journal.calls() if "clients" in line]
 
 
 async def test_client_of_another_instance_is_named_beside_a_missing_user(env: Harness) -> None:
@@ -328,7 +328,7 @@ async def test_each_missing_prerequisite_has_its_own_reason(env: Harness) -> Non
     await env.delete("Instance", "main")
     await env.settle(NAME)
     assert ready_status(await env.stored(KIND, NAME)) == "False/InstanceSelectionError"
-    assert env.fake.journal.lines() == []
+    assert env.fake.journal.calls() == []
 
 
 @pytest.mark.slow

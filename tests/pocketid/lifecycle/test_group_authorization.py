@@ -141,7 +141,7 @@ async def test_restoring_the_id_in_the_status_restores_ownership(env: Harness) -
 
 
 async def test_lost_create_response_is_recovered_by_the_ownership_marker(env: Harness) -> None:
-    env.fake.faults.add("drop_after", method="POST", path="/api/user-groups")
+    env.fake.faults.add("drop_after", method="POST", path="user-groups")
     await env.create(KIND, NAME, friendlyName="Ours")
     async with env.context() as ctx:
         reconciler = Reconciler(CONTROLLER, ctx)

@@ -38,7 +38,7 @@ async def test_object_with_the_ownership_marker_is_deleted(tmp_path: Path, case:
         await create_unanswered(env, case)
         assert await delete_resource(env, case) == []
         assert case.on_server(env) == []
-        assert [line.split()[0] for line in env.fake.journal.lines()] == ["GET", "DELETE", "GET"]
+        assert [line.split()[0] for line in env.fake.journal.calls()] == ["GET", "DELETE", "GET"]
         await env.create(case.kind, NAME, **case.spec)
         await env.settle(NAME)
         assert ready_status(await env.stored(case.kind, NAME)) == "True/Reconciled"
@@ -61,7 +61,7 @@ async def test_retain_policy_keeps_the_object(tmp_path: Path, case: Case) -> Non
     async with tenant_harness(tmp_path, case.controller) as env:
         await create_unanswered(env, case, deletionPolicy="Retain")
         await delete_resource(env, case)
-        assert (len(case.on_server(env)), env.fake.journal.lines()) == (1, [])
+        assert (len(case.on_server(env)), env.fake.journal.calls()) == (1, [])
 
 
 @each_kind
@@ -95,7 +95,7 @@ async def test_recorded_id_is_deleted_without_a_lookup(tmp_path: Path, case: Cas
         await env.settle(NAME)
         env.fake.journal.clear()
         await delete_resource(env, case)
-        assert [line.split()[0] for line in env.fake.journal.lines()] == ["DELETE", "GET"]
+        assert [line.split()[0] for line in env.fake.journal.calls()] == ["DELETE", "GET"]
 
 
 @each_kind

@@ -17,7 +17,7 @@ from .harness import NAMESPACE, Harness, harness, ready_status, tenant_harness
 from .kinds import CASES, NAME, Case, delete_resource
 
 USER = Case(
-    "User", USER_CONTROLLER, {"username": {"value": "ann"}, "deletionPolicy": "Delete"}, "/api/users", "users", "userID"
+    "User", USER_CONTROLLER, {"username": {"value": "ann"}, "deletionPolicy": "Delete"}, "users", "users", "userID"
 )
 KINDS = (replace(CASES[0], spec={"name": "staff"}), CASES[1], USER)
 each_kind = pytest.mark.parametrize("case", KINDS, ids=[item.kind for item in KINDS])
@@ -97,7 +97,7 @@ async def test_concurrent_users_with_one_email_do_not_overwrite_each_other(tmp_p
             "True/Reconciled",
             "False/Conflict",
         }
-        assert "PUT" not in [entry.method for entry in env.fake.journal.writes()]
+        assert "UPDATE" not in [entry.verb for entry in env.fake.journal.writes()]
 
 
 @each_kind

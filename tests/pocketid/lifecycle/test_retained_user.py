@@ -73,7 +73,7 @@ async def test_failed_enabling_is_repeated(env):
     await remove(env)
 
     await env.create(KIND, NAME)
-    env.fake.faults.add("status", method="PUT", path="/api/users/*", status=400)
+    env.fake.faults.add("status", method="UPDATE", path="users/*", status=400)
     await env.reconcile_once(NAME)
     await env.settle(NAME)
 
@@ -132,11 +132,11 @@ async def test_user_of_a_successor_stays_enabled(env):
     assert (await env.stored(KIND, NAME), user.settings["disabled"]) == (None, False)
 
 
-@pytest.mark.parametrize("fault", ["outage", "GET", "PUT"])
+@pytest.mark.parametrize("fault", ["outage", "GET", "UPDATE"])
 async def test_deletion_waits_until_the_user_is_disabled(env, fault):
     user = await create_ready(env)
     await env.set_instance_ready(up=fault != "outage")
-    env.fake.faults.add("status", method=fault, path="/api/users/*", status=403, times=-1)
+    env.fake.faults.add("status", method=fault, path="users/*", status=403, times=-1)
 
     await env.delete(KIND, NAME)
     await env.reconcile_once(NAME)
@@ -198,7 +198,7 @@ async def writes_of_a_deletion(env, *, expects_late_request=True):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(LateRequests, "may_arrive", lambda *_: expects_late_request)
         await env.reconcile_once(NAME)
-    return [entry.method for entry in env.fake.journal.writes()]
+    return [entry.verb for entry in env.fake.journal.writes()]
 
 
 @pytest.mark.parametrize(
@@ -216,7 +216,7 @@ async def writes_of_a_deletion(env, *, expects_late_request=True):
 async def test_only_access_that_a_late_request_gave_an_orphan_is_removed(env, spec, drift, is_repaired):
     user = await create_ready(env, firstName={"value": "Ada"}, deletionPolicy="Orphan", **spec)
     user.settings |= drift
-    assert await writes_of_a_deletion(env) == (["PUT"] if is_repaired else [])
+    assert await writes_of_a_deletion(env) == (["UPDATE"] if is_repaired else [])
 
 
 async def test_orphaned_user_is_not_written(env):
@@ -229,7 +229,7 @@ async def test_orphaned_user_is_not_written(env):
 async def test_user_that_could_not_be_read_again_is_not_written(env, policy):
     user = await create_ready(env, disabled=True, deletionPolicy=policy)
     user.settings["disabled"] = False
-    env.fake.faults.add("status", method="GET", path="/api/users/*", status=403, times=-1)
+    env.fake.faults.add("status", method="GET", path="users/*", status=403, times=-1)
     assert await writes_of_a_deletion(env) == []
 
 

@@ -104,7 +104,7 @@ async def test_changing_the_address_resets_verification(env: Harness, verifies_a
 async def test_changed_address_is_unverified_if_the_key_cannot_read_the_configuration(env: Harness) -> None:
     env.fake.config["emailsVerified"] = "true"
     (await create_ready(env, email={"value": "ada@example.org"})).settings["emailVerified"] = True
-    env.fake.faults.add("status", status=403, code="forbidden", path="*/application-configuration/all", times=-1)
+    env.fake.faults.add("status", status=403, code="forbidden", path="application-configuration/all", times=-1)
     await env.edit(KIND, NAME, email={"value": "other@example.org"})
     await env.settle(NAME)
     assert (only_user(env).settings["email"], only_user(env).settings["emailVerified"]) == ("other@example.org", False)

@@ -98,7 +98,7 @@ async def test_adopted_user_keeps_undeclared_fields_and_gets_no_link(env: Harnes
 
 @pytest.mark.case("PIDX3")
 async def test_user_with_a_lost_create_response_still_gets_a_link(env: Harness) -> None:
-    env.fake.faults.add("drop_after", method="POST", path="/api/users")
+    env.fake.faults.add("drop_after", method="POST", path="users")
     await env.create(KIND, NAME)
     async with env.context() as ctx:
         reconciler = Reconciler(CONTROLLER, ctx)
@@ -170,7 +170,7 @@ async def test_only_claims_are_written_to_an_ldap_user(env: Harness) -> None:
     assert outcome.reason == "ManagedByDirectory"
     assert "firstName" in outcome.message
     assert existing.claims == [("a", "b")]
-    assert [entry.path for entry in env.fake.journal.writes()] == [f"/api/custom-claims/user/{existing.id}"]
+    assert [entry.target for entry in env.fake.journal.writes()] == [f"custom-claims/user/{existing.id}"]
 
 
 async def test_locale_is_written_to_an_ldap_user(env: Harness) -> None:

@@ -121,7 +121,7 @@ async def test_declared_id_recovers_from_lost_responses_and_crashes(
 ) -> None:
     counter = itertools.count()
     id = "00000002-0000-4000-8000-000000000000"
-    env.fake.faults.add("drop_after", method="POST", path="/api/users")
+    env.fake.faults.add("drop_after", method="POST", path="users")
     await env.create(KIND, NAME, userID=id, **names)
     await env.settle(NAME)
     await env.settle(NAME)

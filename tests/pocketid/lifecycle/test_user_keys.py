@@ -143,5 +143,5 @@ async def test_keys_left_with_a_disabled_user_are_reported(env: Harness) -> None
 async def test_one_login_lists_deletes_and_creates_keys(env: Harness) -> None:
     """The server allows one login every ten seconds."""
     await lose_responses(env)
-    env.fake.faults.add("rate_limit", path="/api/one-time-access-token/*", skip=1, times=-1)
+    env.fake.faults.add("rate_limit", path="one-time-access-token*", skip=1, times=-1)
     await assert_only_stored_key_works(env)

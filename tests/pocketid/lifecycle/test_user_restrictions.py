@@ -49,7 +49,7 @@ async def test_lost_line_enables_nobody_but_a_written_one_does(env):
     assert ((await env.settle(NAME)).reason, user.settings["disabled"]) == ("RestrictionKept", True)
 
     await env.edit(KIND, NAME, disabled=False)
-    env.fake.faults.add("status", method="PUT", path="/api/users/*")
+    env.fake.faults.add("status", method="UPDATE", path="users/*")
     await env.reconcile_once(NAME)
     assert isinstance(await env.settle(NAME), Done)
     assert not user.settings["disabled"]

@@ -247,8 +247,8 @@ class Harness(BaseHarness):
         return found["client_secret"]
 
     def server_writes(self) -> list[str]:
-        """`METHOD path` of every write at the server, without its prefix."""
-        return [f"{item.method} {item.path.removeprefix('/api/')}" for item in self.fake.journal.writes()]
+        """Every write at the server, such as `UPDATE clients/wiki`."""
+        return [item.call for item in self.fake.journal.writes()]
 
 
 def resource(kind: Any, name: str, spec: JsonObject) -> JsonObject:

@@ -20,7 +20,7 @@ from .harness import KEY, NAMESPACE, Harness, add_server_client, sync_cache
 
 def creations(env: Harness) -> int:
     """Count the requests to create a client."""
-    return env.server_writes().count("POST oidc/clients")
+    return env.server_writes().count("POST clients")
 
 
 @pytest.mark.case("PIDC5", "B74")
@@ -243,7 +243,7 @@ async def test_first_secret_with_a_lost_response_gets_no_overlap(env: Harness) -
     assert "initialSecretPending" not in await env.status()
 
 
-@pytest.mark.parametrize("path", ["*/oidc/clients", "*/secrets"])
+@pytest.mark.parametrize("path", ["clients", "*/secrets"])
 @pytest.mark.case("PIDX3")
 async def test_lost_create_response_causes_no_duplicate(env: Harness, path: str) -> None:
     env.fake.faults.add("drop_after", method="POST", path=path)
@@ -268,7 +268,7 @@ async def test_id_of_only_dots_is_never_sent(env: Harness) -> None:
     await env.settle()
     assert (await env.ready_status())[0] == "False/APIClientError"
     assert "recreate this resource" in (await env.ready_status())[1]
-    assert env.fake.journal.lines() == []
+    assert env.fake.journal.calls() == []
     await env.client.delete(KIND.resource, KEY)
     await env.settle()
     assert env.server_writes() == []

@@ -95,7 +95,7 @@ async def test_earlier_tenant_resource_does_not_block_a_trusted_one(env: Harness
 @pytest.mark.parametrize("spec", MODES.values(), ids=MODES)
 async def test_failed_create_gives_no_claim_on_a_later_client(env: Harness, spec: JsonObject, status: int) -> None:
     code = "validation_failed" if status == 400 else "internal"
-    env.fake.faults.add("status", method="POST", path="/api/oidc/clients", status=status, code=code, times=-1)
+    env.fake.faults.add("status", method="POST", path="clients", status=status, code=code, times=-1)
     found = await create_tenant_client(env, **spec)
     assert ready_status(found) == "False/APIClientError"
     assert "initialSecretPending" not in found["status"]
@@ -165,7 +165,7 @@ async def test_tenant_client_recovers_from_every_crash_point(tmp_path: Path, spe
 @pytest.mark.case("PIDX3")
 @pytest.mark.parametrize("spec", MODES.values(), ids=MODES)
 async def test_tenant_client_recovers_from_a_lost_create_response(env: Harness, spec: JsonObject) -> None:
-    env.fake.faults.add("drop_after", method="POST", path="/api/oidc/clients")
+    env.fake.faults.add("drop_after", method="POST", path="clients")
     assert ready_status(await create_tenant_client(env, **spec)) in ("True/Reconciled", "False/APIClientError")
     assert ready_status(await reconcile_tenant(env)) == "True/Reconciled"
     assert len(env.server_client().secrets) == 1
@@ -183,7 +183,7 @@ async def test_tenant_move_recovers_from_a_failed_create(env: Harness, kind: str
         await env.client.patch(INSTANCE.resource, second, {"metadata": {"labels": {"at": "second"}}})
         await env.reconcile_instance(second)
         await create_tenant_client(env, instanceSelector={"matchLabels": {"at": "first"}}, **MODES["declared"])
-        other.faults.add(kind, method="POST", path="/api/oidc/clients", **({"status": 503} if kind == "status" else {}))
+        other.faults.add(kind, method="POST", path="clients", **({"status": 503} if kind == "status" else {}))
         await env.client.patch(KIND.resource, TENANT, {"spec": {"instanceSelector": {"matchLabels": {"at": "second"}}}})
         await reconcile_tenant(env)
         assert ready_status(await reconcile_tenant(env)) == "True/Reconciled"

@@ -134,7 +134,7 @@ async def test_rejected_logo_fails_nothing_else(env: Harness, outcome: str) -> N
 async def test_server_error_on_a_logo_is_retried_immediately(env: Harness) -> None:
     await env.create()
     await env.settle()
-    env.fake.faults.add("status", method="PUT", path="*/oidc/clients/*")
+    env.fake.faults.add("status", method="UPDATE", path="clients/*")
     await env.edit(logo={"logoUrl": icon("a")})
     async with env.context() as ctx:
         await Reconciler(CONTROLLER, ctx)(KEY)
@@ -159,7 +159,7 @@ async def test_partially_applied_grant_is_reported(env: Harness) -> None:
         ready, message = await env.ready_status()
         assert ready == "False/APIAccessReconcileError"
         assert "orders" in message
-        assert len([line for line in env.server_writes() if line.startswith("PUT apis/")]) == 1
+        assert len([line for line in env.server_writes() if line.startswith("UPDATE apis/")]) == 1
     assert grants(env)[id] == (False, True, set(), {kept.id})
     await env.verified_secret()
     env.fake.store.apis[id].permissions.append(lost)
@@ -176,10 +176,10 @@ async def test_partially_applied_grant_is_resent_hourly(env: Harness) -> None:
         await env.create(apiAccess=[access("orders", clientPermissions=["read", "write"])])
         await clock.run(600)
         assert (await env.ready_status())[0] == "False/APIAccessReconcileError"
-        sent = [line for line in env.server_writes() if line.startswith("PUT apis/")]
+        sent = [line for line in env.server_writes() if line.startswith("UPDATE apis/")]
         assert len(sent) == 1
         await clock.run(3600)
-        assert len([line for line in env.server_writes() if line.startswith("PUT apis/")]) == 2
+        assert len([line for line in env.server_writes() if line.startswith("UPDATE apis/")]) == 2
 
 
 @pytest.mark.case("PIDA5")
@@ -339,7 +339,7 @@ async def test_manual_scim_provider_is_left_alone(env: Harness) -> None:
     env.fake.journal.clear()
     await env.settle()
     assert list(env.fake.store.providers) == [add_server_client.id]
-    assert env.fake.journal.lines() == ["GET /api/oidc/clients"]
+    assert env.fake.journal.calls() == ["GET clients"]
 
 
 @pytest.mark.case("PIDP1")

@@ -116,7 +116,7 @@ async def test_scim_error_does_not_block_the_secret(env: Harness) -> None:
 
 @pytest.mark.case("PIDP1")
 async def test_lost_scim_create_response_causes_no_duplicate(env: Harness) -> None:
-    env.fake.faults.add("drop_after", method="POST", path="*/scim/service-provider")
+    env.fake.faults.add("drop_after", method="POST", path="scim/service-provider")
     await env.create(scim={"endpoint": "https://scim.example.org"})
     await env.settle()
     await env.settle()
@@ -129,7 +129,7 @@ async def test_lost_scim_create_response_causes_no_duplicate(env: Harness) -> No
 
 @pytest.mark.case("PIDC11")
 async def test_keys_of_all_sources_arrive_in_order_and_do_not_drift(env: Harness) -> None:
-    env.fake.upgrade("2.17.0")
+    env.fake.at_least("2.17.0")
     await env.reconcile_instance()
     ref = await config_map(env, json.dumps({"keys": [{**JWK, "kid": "two"}, {**JWK, "kid": "three"}]}))
     await env.create(federatedIdentities=identity({"value": {**JWK, "extra": "dropped"}}, ref))
@@ -143,7 +143,7 @@ async def test_keys_of_all_sources_arrive_in_order_and_do_not_drift(env: Harness
 
 
 async def test_private_key_is_neither_sent_nor_reported(env: Harness) -> None:
-    env.fake.upgrade("2.17.0")
+    env.fake.at_least("2.17.0")
     await env.reconcile_instance()
     await env.set_secret("signing", key=json.dumps({"keys": [JWK, {**JWK, "d": "private-part-0123456789"}]}))
     ref = {"valueFrom": {"secretKeyRef": {"name": "signing", "key": "key"}}}
@@ -157,7 +157,7 @@ async def test_private_key_is_neither_sent_nor_reported(env: Harness) -> None:
 
 
 async def test_empty_key_source_is_an_error_and_changes_nothing(env: Harness) -> None:
-    env.fake.upgrade("2.17.0")
+    env.fake.at_least("2.17.0")
     await env.reconcile_instance()
     await env.create(federatedIdentities=identity({"value": JWK}))
     await env.settle()
@@ -170,6 +170,7 @@ async def test_empty_key_source_is_an_error_and_changes_nothing(env: Harness) ->
     assert env.server_writes() == []
 
 
+@pytest.mark.pocketid("2.14.0")
 async def test_keys_are_not_sent_to_a_server_that_would_ignore_them(env: Harness) -> None:
     """Such a server would trust the issuer's own key set instead."""
     await env.create(federatedIdentities=identity({"value": JWK}))
@@ -191,7 +192,7 @@ async def test_rejected_dark_logo_does_not_affect_the_light_one(env: Harness) ->
     )
     await env.settle()
     status = await env.status()
-    assert env.server_writes()[0] == "POST oidc/clients"
+    assert env.server_writes()[0] == "POST clients"
     assert (status["logoUrl"], status["logoReachable"]) == (icon("book"), True)
     assert ("darkLogoUrl" in status, status["darkLogoReachable"]) == (False, False)
     assert set(env.server_client().logos) == {"light"}
@@ -302,7 +303,7 @@ async def test_document_client_is_adopted_after_its_first_authorization(env: Har
     env.fake.place_cimd_client(DOCUMENT, "App", ["https://app.example.org/cb"])
     await env.settle()
     assert (await env.ready_status())[0] == "True/Reconciled"
-    assert [line.split()[0] for line in env.server_writes()] == ["PUT"]
+    assert [line.split()[0] for line in env.server_writes()] == ["UPDATE"]
     assert env.server_client().settings["description"] == "ours"
     assert env.server_client().settings["name"] == "App"
     status = await env.status()

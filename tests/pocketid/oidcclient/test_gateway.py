@@ -11,12 +11,12 @@ from .tenants import TENANT, create_namespaces, create_tenant_client, reconcile_
 
 NOT_FOUND = {"status": 404, "code": "not_found"}
 GATEWAYS = {
-    "not_found to everything": ("status", NOT_FOUND | {"path": "/api/oidc/clients*"}),
-    "not_found to each client": ("status", NOT_FOUND | {"path": "/api/oidc/clients/*"}),
+    "not_found to everything": ("status", NOT_FOUND | {"path": "clients*"}),
+    "not_found to each client": ("status", NOT_FOUND | {"path": "clients/*"}),
     "not_found to deletions": ("status", NOT_FOUND | {"method": "DELETE"}),
     "success to deletions": ("status", {"method": "DELETE", "status": 200}),
-    "a login page": ("page", {"path": "/api/oidc/clients*"}),
-    "a redirect": ("redirect", {"path": "/api/oidc/clients*"}),
+    "a login page": ("page", {"path": "clients*"}),
+    "a redirect": ("redirect", {"path": "clients*"}),
 }
 
 

@@ -23,10 +23,10 @@ async def test_allowed_groups_combine_references_from_both_sides(env: Harness) -
     env.fake.journal.clear()
     await env.settle()
     assert env.server_writes() == []
-    assert env.fake.journal.lines() == [
-        "GET /api/user-groups",
-        "GET /api/oidc/clients",
-        f"GET /api/oidc/clients/{env.server_client().id}",
+    assert env.fake.journal.calls() == [
+        "GET user-groups",
+        "GET clients",
+        f"GET clients/{env.server_client().id}",
     ]
 
 
@@ -82,7 +82,7 @@ async def test_failed_removal_of_the_last_group_is_repeated(env):
     await env.settle()
 
     await env.edit(allowedUserGroups=None)
-    env.fake.faults.add("status", method="PUT", path="*/allowed-user-groups")
+    env.fake.faults.add("status", method="UPDATE", path="*/allowed-user-groups")
     await env.reconcile_once()
     await env.settle()
 
@@ -133,14 +133,14 @@ async def test_groups_are_set_before_the_restriction_is_switched_on(env: Harness
     await env.edit(allowedUserGroups=[{"groupName": "staff"}])
     await env.settle()
     id = env.server_client().id
-    assert env.server_writes() == [f"PUT oidc/clients/{id}/allowed-user-groups", f"PUT oidc/clients/{id}"]
+    assert env.server_writes() == [f"UPDATE clients/{id}/allowed-user-groups", f"UPDATE clients/{id}"]
 
 
 async def test_failed_group_write_leaves_the_restriction_unchanged(env: Harness) -> None:
     await env.create()
     await env.settle()
     env.add_server_group("staff")
-    env.fake.faults.add("status", method="PUT", path="*/allowed-user-groups", times=-1)
+    env.fake.faults.add("status", method="UPDATE", path="*/allowed-user-groups", times=-1)
     await env.edit(allowedUserGroups=[{"groupName": "staff"}], description="new")
     await env.reconcile_once()
     assert group_restriction(env) == (False, set())

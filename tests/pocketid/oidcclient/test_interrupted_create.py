@@ -24,7 +24,7 @@ pytestmark = pytest.mark.case("PIDX3")
 
 async def create_unanswered(env: Harness, key: Key = TENANT, **spec: Any) -> None:
     """Create the resource and reconcile it once, losing the response to the create request."""
-    env.fake.faults.add("drop_after", method="POST", path="/api/oidc/clients", times=1)
+    env.fake.faults.add("drop_after", method="POST", path="clients", times=1)
     await create_in(env, key.namespace, KIND, key.name, {"callbackUrls": [CALLBACK], **spec})
     await env.reconcile_once(key)
     assert len(env.fake.store.clients) == 1
@@ -57,7 +57,7 @@ async def test_retain_policy_keeps_the_client(tenant_env: Harness) -> None:
     await create_unanswered(tenant_env, deletionPolicy="Retain")
     await delete_resource(tenant_env)
     assert len(tenant_env.fake.store.clients) == 1
-    assert tenant_env.fake.journal.lines() == []
+    assert tenant_env.fake.journal.calls() == []
 
 
 async def test_derived_id_proves_ownership_in_a_trusted_namespace(tenant_env: Harness) -> None:
@@ -76,7 +76,7 @@ async def test_client_of_uncertain_ownership_is_kept_and_reported(tenant_env: Ha
 
 
 async def test_failed_create_reports_no_orphan(tenant_env: Harness) -> None:
-    tenant_env.fake.faults.add("status", method="POST", path="/api/oidc/clients", status=503, times=1)
+    tenant_env.fake.faults.add("status", method="POST", path="clients", status=503, times=1)
     for key in (KEY, TENANT):
         await create_in(tenant_env, key.namespace, KIND, key.name, {"callbackUrls": [CALLBACK]})
         await tenant_env.reconcile_once(key)
@@ -107,11 +107,14 @@ async def test_client_adopted_by_another_resource_is_kept(tenant_env: Harness, s
 
 async def test_forbidden_deletion_names_the_instance_and_the_remedy(tenant_env: Harness) -> None:
     await create_unanswered(tenant_env)
-    tenant_env.fake.faults.add("status", method="GET", path="/api/oidc/clients", status=403, code="forbidden", times=-1)
+    tenant_env.fake.faults.add("status", method="GET", path="clients", status=403, code="forbidden", times=-1)
     await tenant_env.client.delete(KIND.resource, TENANT)
     await tenant_env.settle(TENANT)
     (ready,) = (await tenant_env.client.get(KIND.resource, TENANT))["status"]["conditions"]
-    assert "PocketIDInstance apps/pocketid: GET /api/oidc/clients: Pocket-ID answered 403" in ready["message"]
+    assert (
+        f"PocketIDInstance apps/pocketid: GET {tenant_env.fake.path('clients')}: Pocket-ID answered 403"
+        in ready["message"]
+    )
     assert "set deletionPolicy to Retain to leave the client in Pocket-ID" in ready["message"]
     await tenant_env.client.patch(KIND.resource, TENANT, {"spec": {"deletionPolicy": "Retain"}})
     await tenant_env.settle(TENANT)
@@ -136,7 +139,7 @@ async def test_client_never_sent_to_a_server_is_deleted_without_requests(tenant_
     assert ready_status(await create_tenant_client(tenant_env)).startswith("False/")
     tenant_env.fake.journal.clear()
     await delete_resource(tenant_env)
-    assert tenant_env.fake.journal.lines() == []
+    assert tenant_env.fake.journal.calls() == []
 
 
 async def test_recorded_id_is_deleted_without_a_lookup(tenant_env: Harness) -> None:

@@ -120,7 +120,7 @@ async def test_moving_back_deletes_the_intermediate_client(tmp_path: Path, spec:
 
 
 async def test_moving_back_after_storing_generates_a_new_secret(servers: Servers) -> None:
-    servers.fakes["pocketid"].faults.add("status", method="DELETE", path="*/oidc/clients/*", status=503, times=-1)
+    servers.fakes["pocketid"].faults.add("status", method="DELETE", path="clients/*", status=503, times=-1)
     await servers.move("second")
     assert await servers.working_server() == "second"
     servers.unblock()
@@ -136,7 +136,7 @@ async def test_declared_secret_is_pushed_once_per_instance(tmp_path: Path) -> No
         await servers.env.set_secret("source", value="prod-secret-value-0004")
         await servers.env.edit(clientSecretRef={"name": "source", "key": "value"})
         await servers.env.settle()
-        servers.fakes["pocketid"].faults.add("status", method="DELETE", path="*/oidc/clients/*", status=503, times=-1)
+        servers.fakes["pocketid"].faults.add("status", method="DELETE", path="clients/*", status=503, times=-1)
         for name in ("second", "pocketid", "second"):
             await servers.move(name)
             assert await servers.env.settle() is not None
@@ -183,7 +183,7 @@ async def test_abandoned_move_keeps_a_foreign_client_with_the_declared_id(
     tmp_path: Path,
 ) -> None:
     async with three_servers(tmp_path, clientID="wiki-app") as servers:
-        servers.fakes["second"].faults.add("status", method="POST", path="*/oidc/clients", status=400, times=-1)
+        servers.fakes["second"].faults.add("status", method="POST", path="clients", status=400, times=-1)
         await servers.move("second")
         servers.unblock()
         servers.fakes["second"].store.clients["wiki-app"] = Client("wiki-app", {**SETTINGS})
@@ -199,7 +199,7 @@ async def test_declared_id_moves_with_storing_disabled(tmp_path: Path, back: boo
         pasted = "pasted-by-a-person-012345"
         servers.env.fake.place_legacy_secret("wiki-app", pasted)
         servers.env.server_client("wiki-app").secrets[-1].prefix = pasted[:4]
-        servers.fakes["pocketid"].faults.add("status", method="DELETE", path="*/oidc/clients/*", status=503, times=-1)
+        servers.fakes["pocketid"].faults.add("status", method="DELETE", path="clients/*", status=503, times=-1)
         await servers.move("second")
         assert await servers.working_server() == "second"
         assert "initialSecretPending" not in await servers.env.status()
@@ -219,7 +219,7 @@ async def test_declared_id_moves_with_storing_disabled(tmp_path: Path, back: boo
 async def test_intermediate_client_with_a_lost_response_is_deleted(tmp_path: Path, spec: dict[str, Any]) -> None:
     """The status has no ID for it, but its name is the ownership marker."""
     async with three_servers(tmp_path, clientID="wiki-app", **spec) as servers:
-        servers.fakes["second"].faults.add("drop_after", method="POST", path="*/oidc/clients", times=1)
+        servers.fakes["second"].faults.add("drop_after", method="POST", path="clients", times=1)
         await servers.env.edit(instanceSelector={"matchLabels": {"at": "second"}})
         for _ in range(2):
             await servers.env.reconcile_once()
@@ -228,7 +228,7 @@ async def test_intermediate_client_with_a_lost_response_is_deleted(tmp_path: Pat
         await servers.move("third")
         assert servers.client_counts() == [0, 0, 1]
         assert await servers.working_server() == "third"
-        assert [line.split()[0] for line in servers.fakes["second"].journal.lines()] == ["GET", "DELETE", "GET"]
+        assert [line.split()[0] for line in servers.fakes["second"].journal.calls()] == ["GET", "DELETE", "GET"]
         assert not [event for event in servers.env.events if event.reason == "ClientOrphaned"]
 
 
@@ -238,7 +238,7 @@ async def test_unavailable_intermediate_server_delays_the_end_of_a_move(
 ) -> None:
     async with three_servers(tmp_path, clientID="wiki-app") as servers:
         second = servers.fakes["second"]
-        second.faults.add("drop_after", method="POST", path="*/oidc/clients", times=1)
+        second.faults.add("drop_after", method="POST", path="clients", times=1)
         await servers.env.edit(instanceSelector={"matchLabels": {"at": "second"}})
         for _ in range(2):
             await servers.env.reconcile_once()

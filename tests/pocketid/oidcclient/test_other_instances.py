@@ -233,6 +233,6 @@ async def test_client_cannot_reference_the_instances_api_key(env: Harness, spec:
     ready, message = await env.ready_status()
     assert ready.startswith("False/")
     assert f"{field}: Secret pocketid-key holds keys of PocketIDInstance pocketid; name another Secret" in message
-    assert env.fake.api_key not in str(env.fake.journal.lines())
+    assert env.fake.api_key not in str(env.fake.journal.calls())
     sent = "/secrets" if "clientSecretRef" in spec else "scim"
     assert not [item for item in env.fake.journal.writes() if sent in item.path]

@@ -38,7 +38,7 @@ async def env(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[
 async def test_ordinary_client_needs_only_the_list(env: Harness) -> None:
     async with env.context() as ctx:
         await reconcile_until_stable(CONTROLLER, ctx, KEY)
-    assert [item.path for item in env.fake.journal.entries] == ["/api/oidc/clients"]
+    assert [item.target for item in env.fake.journal.entries] == ["clients"]
     assert (await env.ready_status())[0] == "True/Reconciled"
     await env.verified_secret()
 
@@ -49,7 +49,7 @@ async def test_oversized_client_is_fetched_individually_and_reconciled(env: Harn
     id = (await env.client.get(KIND.resource, key))["status"]["clientID"]
     await env.settle(key)
     assert env.server_writes() == []
-    assert [item.path for item in env.fake.journal.entries] == ["/api/oidc/clients", f"/api/oidc/clients/{id}"]
+    assert [item.target for item in env.fake.journal.entries] == ["clients", f"clients/{id}"]
     env.server_client(id).settings["callbackURLs"] = [CALLBACK]
     await env.settle(key)
     assert env.server_client(id).settings["callbackURLs"] == URLS

@@ -120,7 +120,7 @@ async def test_recreated_group_is_not_resolved_from_a_stale_list(env: Harness, c
 
 async def test_failed_group_list_is_retried_within_seconds(env: Harness, clock: SimulatedClock) -> None:
     staff = env.add_server_group("staff")
-    env.fake.faults.add("status", status=503, method="GET", path="/api/user-groups")
+    env.fake.faults.add("status", status=503, method="GET", path="user-groups")
     await env.edit(allowedUserGroups=[{"groupName": "staff"}])
     await clock.run(10)
     assert group_restriction(env) == (True, {staff})
@@ -132,8 +132,8 @@ async def test_failed_group_list_is_retried_within_seconds(env: Harness, clock: 
 @pytest.mark.case("PIDX3")
 async def test_grant_with_a_lost_response_is_revoked_with_its_entry(env: Harness, clock: SimulatedClock) -> None:
     await env.create_api("orders", AUDIENCE, "read")
-    env.fake.faults.add("status", status=504, commit=True, method="PUT", path="/api/apis/*/clients/*")
-    env.fake.faults.add("status", status=503, method="GET", path="/api/api-access/*", skip=1, times=-1)
+    env.fake.faults.add("status", status=504, commit=True, method="UPDATE", path="apis/*/clients/*")
+    env.fake.faults.add("status", status=503, method="GET", path="api-access/*", skip=1, times=-1)
     await env.edit(apiAccess=[access("orders", clientPermissions=["read"])])
     await clock.run(1)
     credentials = env.server_client().id, await env.verified_secret()
@@ -175,7 +175,7 @@ async def test_a_secret_deleted_at_the_server_is_replaced_within_one_resync(
 
 
 async def test_rate_limited_version_check_emits_no_warning(env: Harness, clock: SimulatedClock) -> None:
-    fault = env.fake.faults.add("rate_limit", path="/api/version*")
+    fault = env.fake.faults.add("rate_limit", path="version*")
     await clock.run(200)
     assert fault.fired
     assert [event for event in env.events if event.type == "Warning"] == []

@@ -52,11 +52,7 @@ STEPS: list[tuple[str, tuple[Any, ...]]] = [
     *(("edits_the_secret", (edit,)) for edit in ("cut", "junk", "no mark", "cut without mark", "no key", "deleted")),
     *(("deletes_a_secret_at_the_server", (which,)) for which in range(2)),
     *(("time_passes", (minutes,)) for minutes in (20, 50, 70)),
-    *(
-        ("response_is_lost", (kind, path))
-        for kind in ("drop_after", "status")
-        for path in ("*/secrets", "*/oidc/clients/*")
-    ),
+    *(("response_is_lost", (kind, path)) for kind in ("drop_after", "status") for path in ("*/secrets", "clients/*")),
     *(("operator_dies", (writes,)) for writes in range(6)),
     *(
         (name, ())

@@ -101,7 +101,7 @@ class RandomMoves:
             fake.clock.offset = self.env.fake.clock.offset
 
     async def response_is_lost(self) -> None:
-        how, method = self.rng.choice(("drop_after", "drop_before")), self.rng.choice(("POST", "DELETE", "PUT"))
+        how, method = self.rng.choice(("drop_after", "drop_before")), self.rng.choice(("POST", "DELETE", "UPDATE"))
         self.fakes[self.rng.choice(NAMES)].faults.add(how, method=method, times=1)
 
     async def group_is_missing(self) -> None:
@@ -122,7 +122,7 @@ class RandomMoves:
         await self.reconcile_instances()
 
     async def server_is_upgraded(self) -> None:
-        self.fakes[self.rng.choice(NAMES)].upgrade("2.17.0")
+        self.fakes[self.rng.choice(NAMES)].at_least("2.17.0")
         await self.reconcile_instances()
 
     async def reconcile_instances(self) -> None:

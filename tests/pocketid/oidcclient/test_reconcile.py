@@ -24,11 +24,11 @@ async def test_client_is_created_and_its_stored_secret_authenticates(env: Harnes
     assert stored["token_url"] == f"{env.url}/api/oidc/token"
     assert stored["callback_urls"] == f'["{CALLBACK}"]'
     await env.verified_secret()
-    assert env.fake.journal.lines()[:4] == [
-        "GET /api/oidc/clients",
-        "POST /api/oidc/clients",
-        f"POST /api/oidc/clients/{created.id}/secrets",
-        f"GET /api/oidc/clients/{created.id}",
+    assert env.fake.journal.calls()[:4] == [
+        "GET clients",
+        "POST clients",
+        f"POST clients/{created.id}/secrets",
+        f"GET clients/{created.id}",
     ]
     status = await env.status()
     assert status["clientID"] == created.id
@@ -63,7 +63,7 @@ async def test_second_reconcile_only_lists_clients(env: Harness) -> None:
         before = ctx.client.writes
         await reconcile_until_stable(CONTROLLER, ctx, KEY)
         assert ctx.client.writes == before
-    assert env.fake.journal.lines() == ["GET /api/oidc/clients"]
+    assert env.fake.journal.calls() == ["GET clients"]
 
 
 async def test_deleting_the_resource_deletes_the_client(env: Harness) -> None:

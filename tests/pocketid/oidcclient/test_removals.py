@@ -33,7 +33,7 @@ async def test_a_failed_lookup_removes_no_group_and_keeps_the_record(env):
     listing = await env.create_group("listing", clients=("wiki",))
     await create_ready_client(env, allowedUserGroups=[{"groupName": "staff"}])
 
-    env.fake.faults.add("status", path="/api/user-groups*", times=-1)
+    env.fake.faults.add("status", path="user-groups*", times=-1)
     await env.settle()
     env.fake.faults.clear()
 
@@ -42,7 +42,7 @@ async def test_a_failed_lookup_removes_no_group_and_keeps_the_record(env):
 
 
 async def test_a_key_is_replaced_while_other_identities_are_unresolved(env):
-    env.fake.upgrade("2.17.0")
+    env.fake.at_least("2.17.0")
     await env.reconcile_instance()
     [broken] = identity(await config_map(env, json.dumps(JWK)))
     leaked = {"issuer": "https://other.example.org", "publicKeys": [{"value": JWK}]}

@@ -11,7 +11,7 @@ from moorage.kube.errors import NotFound
 from moorage.kube.resources import SECRETS
 from moorage.pocketid.types.oidcclient import KIND
 
-from .harness import CALLBACK, KEY, SETTINGS, Harness, add_server_client
+from .harness import CALLBACK, KEY, Harness, add_server_client
 from .tenants import (
     SELECT_NOTHING,
     TENANT,
@@ -60,6 +60,7 @@ async def test_tenant_cannot_adopt_a_replaced_client(
 ) -> None:
     await create_with_id(tenant_env, **spec)
     client = replace_on_server(tenant_env, *secrets)
+    theirs = dict(client.settings)
     found = await reconcile_tenant(tenant_env)
     assert ready_status(found) == "False/NotPermitted"
     assert "clientID" not in found["status"]
@@ -70,7 +71,7 @@ async def test_tenant_cannot_adopt_a_replaced_client(
     with pytest.raises(NotFound):
         await tenant_env.client.get(KIND.resource, TENANT)
     assert tenant_env.server_writes() == []
-    assert client.settings == {**SETTINGS, "isGroupRestricted": True}
+    assert client.settings == theirs
     assert all(tenant_env.fake.authenticates("wiki-app", secret) for secret in secrets)
 
 

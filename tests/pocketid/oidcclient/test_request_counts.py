@@ -37,13 +37,13 @@ FEATURES: dict[str, tuple[int, dict[str, Any]]] = {
         {"apiAccess": [access("orders", clientPermissions=["read"]), access("stock", delegatedAccess=True)]},
     ),
 }
-LISTS = ("GET /api/oidc/clients", "GET /api/user-groups", "GET /api/version/current")
+LISTS = ("GET clients", "GET user-groups", "GET version/current")
 ISSUER_CHECK = "GET /.well-known/openid-configuration"
 
 
 async def create_references(env: Harness) -> None:
     """Create the objects that the specs refer to."""
-    env.fake.upgrade("2.15.0")
+    env.fake.at_least("2.15.0")
     await env.reconcile_instance()
     await env.set_secret("source", value="a-declared-secret-0123456789")
     env.add_server_group("staff")
@@ -54,7 +54,7 @@ async def create_references(env: Harness) -> None:
 
 def unshared_requests(env: Harness) -> list[str]:
     """Requests that are not shared by all clients of the instance."""
-    return [line for line in env.fake.journal.lines() if line not in (*LISTS, ISSUER_CHECK)]
+    return [line for line in env.fake.journal.calls() if line not in (*LISTS, ISSUER_CHECK)]
 
 
 def kubernetes_writes(env: Harness) -> Counter[tuple[str, str]]:
@@ -100,10 +100,10 @@ async def test_ten_clients_share_the_list(env: Harness) -> None:
             await env.create(f"app-{number}")
         await clock.run(5)
         assert len(unshared_requests(env)) == 30
-        assert env.fake.journal.lines().count(ISSUER_CHECK) <= 1
+        assert env.fake.journal.calls().count(ISSUER_CHECK) <= 1
         listed = await env.client.list(KIND.resource, NAMESPACE)
         seconds = {item["metadata"]["creationTimestamp"] for item in listed.items}
-        assert env.fake.journal.lines().count(LISTS[0]) <= 1 + len(seconds)
+        assert env.fake.journal.calls().count(LISTS[0]) <= 1 + len(seconds)
         assert len(env.fake.store.clients) == 10
 
 
@@ -119,7 +119,7 @@ async def test_resync_reads_only_features_missing_from_the_list(env: Harness, na
         env.client.calls.clear()
         await reconcile_until_stable(CONTROLLER, ctx, Key(NAMESPACE, "wiki"))
         extra_reads = sum(field in spec for field in ("allowedUserGroups", "scim", "apiAccess"))
-        assert len(env.fake.journal.lines()) == extra_reads
+        assert len(env.fake.journal.calls()) == extra_reads
         assert kubernetes_writes(env) == {}
         reads = {call: count for call, count in env.client.calls.items() if call[0] == "GET"}
         assert reads == ({("GET", "secrets"): 1} if "clientSecretRef" in spec else {})
@@ -138,7 +138,7 @@ async def test_steady_state_lists_once_per_resync(env: Harness) -> None:
         env.fake.journal.clear()
         env.client.calls.clear()
         await clock.run(1800)
-        lines = Counter(env.fake.journal.lines())
+        lines = Counter(env.fake.journal.calls())
         assert env.server_writes() == []
         assert kubernetes_writes(env) == {}
         assert set(lines) == {LISTS[0], LISTS[2]}
@@ -157,8 +157,8 @@ async def test_edit_takes_one_write_and_two_reads(env: Harness) -> None:
         await sync_cache(env, ctx)
         await reconcile_until_stable(CONTROLLER, ctx, Key(NAMESPACE, "wiki"))
         id = env.server_client().id
-        assert env.server_writes() == [f"PUT oidc/clients/{id}"]
-        assert len([line for line in unshared_requests(env) if line == f"GET /api/oidc/clients/{id}"]) == 2
+        assert env.server_writes() == [f"UPDATE clients/{id}"]
+        assert len([line for line in unshared_requests(env) if line == f"GET clients/{id}"]) == 2
         assert kubernetes_writes(env)["PATCH", "pocketidoidcclients/status"] == 1
 
 
@@ -186,5 +186,5 @@ async def test_deletion_takes_one_request_and_its_readback(env: Harness) -> None
     async with env.context() as ctx:
         env.client.calls.clear()
         await reconcile_until_stable(CONTROLLER, ctx, Key(NAMESPACE, "wiki"))
-        assert [line.split()[0] for line in env.fake.journal.lines()] == ["DELETE", "GET"]
+        assert [line.split()[0] for line in env.fake.journal.calls()] == ["DELETE", "GET"]
         assert sum(kubernetes_writes(env).values()) <= 2

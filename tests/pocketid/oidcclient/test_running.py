@@ -43,10 +43,10 @@ async def ready_statuses(env: Harness, *names: str) -> list[str]:
 @pytest.mark.parametrize(
     ("method", "path", "status", "code"),
     [
-        ("POST", "*/oidc/clients", 400, "validation_failed"),
-        ("POST", "*/oidc/clients", 403, "forbidden"),
+        ("POST", "clients", 400, "validation_failed"),
+        ("POST", "clients", 403, "forbidden"),
         ("POST", "*/secrets", 400, "validation_failed"),
-        ("GET", "*/oidc/clients", 403, "forbidden"),
+        ("GET", "clients", 403, "forbidden"),
         ("*", "*", 401, "not_signed_in"),
     ],
     ids=["client refused", "client forbidden", "secret refused", "list forbidden", "key refused"],
@@ -71,7 +71,7 @@ async def test_permanent_error_is_retried_at_most_once_a_minute(
 
 
 async def test_edited_resource_is_retried_immediately(env: Harness) -> None:
-    env.fake.faults.add("status", method="POST", path="*/oidc/clients", status=400, code="validation_failed")
+    env.fake.faults.add("status", method="POST", path="clients", status=400, code="validation_failed")
     async with running(env) as clock:
         await env.create()
         await clock.run(1)
@@ -102,7 +102,7 @@ async def test_recovers_within_seconds_of_an_outage(env: Harness, outage: float)
 
 
 @pytest.mark.parametrize(("method", "path"), [
-    ("GET", "*/oidc/clients"), ("POST", "*/oidc/clients"), ("POST", "*/secrets"), ("GET", "*/oidc/clients/*"),
+    ("GET", "clients"), ("POST", "clients"), ("POST", "*/secrets"), ("GET", "clients/*"),
 ], ids=["list", "create", "secret", "readback"])  # fmt: skip
 async def test_transient_error_recovers_within_its_own_duration(env: Harness, method: str, path: str) -> None:
     env.fake.faults.add("status", method=method, path=path, times=-1)
@@ -141,7 +141,7 @@ async def test_rate_limit_pauses_all_clients_without_backoff(env: Harness) -> No
 
 @pytest.mark.case("PIDX15")
 async def test_rate_limited_write_is_retried_after_retry_after(env: Harness) -> None:
-    env.fake.faults.add("rate_limit", method="POST", path="*/oidc/clients", retry_after="30")
+    env.fake.faults.add("rate_limit", method="POST", path="clients", retry_after="30")
     env.fake.faults.add("rate_limit", method="POST", path="*/secrets", retry_after="45")
     async with running(env) as clock:
         await env.create()
@@ -178,6 +178,7 @@ async def test_rotated_api_key_is_reported_and_picked_up_from_the_secret(env: Ha
 
 
 @pytest.mark.case("PIDX16")
+@pytest.mark.pocketid("2.14.0")
 async def test_server_upgrade_writes_only_newly_supported_fields(env: Harness) -> None:
     async with running(env) as clock:
         await env.create("plain")
@@ -192,7 +193,7 @@ async def test_server_upgrade_writes_only_newly_supported_fields(env: Harness) -
         await clock.run(300)
         assert await ready_statuses(env, "plain", "wiki") == ["True/Reconciled", "True/Reconciled"]
         ids = {name: (await env.status(name))["clientID"] for name in ("plain", "wiki")}
-        assert env.server_writes() == [f"PUT oidc/clients/{ids['wiki']}"]
+        assert env.server_writes() == [f"UPDATE clients/{ids['wiki']}"]
         assert env.fake.issued_secrets == issued
         settings = env.server_client(ids["wiki"]).settings
         assert settings["backchannelLogoutURL"] == "https://wiki.example.org/logout"
@@ -231,7 +232,7 @@ async def test_higher_ranked_resource_does_not_take_a_client_being_created(
 ) -> None:
     """Resources created in the same second are ranked by UID, so the later one can rank first."""
     monkeypatch.setattr(client_conflicts, "age", lambda obj: (obj["metadata"]["name"], ""))
-    hold = env.fake.faults.add("hold", method="POST", path="/api/oidc/clients")
+    hold = env.fake.faults.add("hold", method="POST", path="clients")
     async with running(env) as clock:
         await env.create("second", **spec)
         async with asyncio.timeout(30):
@@ -299,7 +300,7 @@ async def test_client_on_the_third_page_is_adopted_by_name(env: Harness) -> None
     env.fake.store.clients["id-237"].settings["name"] = "Wiki"
     await env.create(name="Wiki")
     await env.reconcile_once()
-    assert env.fake.journal.lines().count("GET /api/oidc/clients") == 3
+    assert env.fake.journal.calls().count("GET clients") == 3
     assert (await env.status())["clientID"] == "id-237"
     assert len(env.fake.store.clients) == 250
 
@@ -322,7 +323,7 @@ async def test_error_code_decides_adoption_regardless_of_status(
         await sync_cache(env, ctx)
         await reconcile_until_stable(CONTROLLER, ctx, Key(NAMESPACE, "first"))
         env.fake.store.clients["wiki-app"] = Client("wiki-app", {**SETTINGS, "name": "Old"})
-        env.fake.faults.add("status", method="POST", path="*/oidc/clients", status=status, code=code)
+        env.fake.faults.add("status", method="POST", path="clients", status=status, code=code)
         await env.create(clientID="wiki-app")
         await sync_cache(env, ctx)
         await Reconciler(CONTROLLER, ctx)(KEY)
@@ -365,4 +366,4 @@ async def test_attached_instance_is_reconciled_once(env: Harness) -> None:
 
     secret = await env.client.get(SECRETS, Key(NAMESPACE, "second-key"))
     assert secret["metadata"]["finalizers"] == [KEY_FINALIZER]
-    assert env.fake.journal.lines().count("GET /api/version/current") == 1
+    assert env.fake.journal.calls().count("GET version/current") == 1

@@ -99,7 +99,7 @@ async def test_a_rotation_without_overlap_leaves_exactly_one_secret(env: Harness
     assert await rejected(env, old)
     assert len(env.server_client().secrets) == 1
     id = env.server_client().id
-    assert env.server_writes()[0] == f"POST oidc/clients/{id}/secrets"
+    assert env.server_writes()[0] == f"POST clients/{id}/secrets"
     assert SCHEDULED_AT in await env.annotations()
 
 
@@ -436,11 +436,11 @@ async def test_clock_skew_does_not_shorten_the_overlap(env: Harness, ahead: floa
 
 
 async def test_secret_created_with_the_client_is_stored(env: Harness) -> None:
-    env.fake.upgrade("2.17.0")
+    env.fake.at_least("2.17.0")
     await env.reconcile_instance()
     env.fake.journal.clear()
     await env.create()
     await env.settle()
     await env.verified_secret()
-    assert env.server_writes() == ["POST oidc/clients"]
+    assert env.server_writes() == ["POST clients"]
     assert len(env.server_client().secrets) == 1

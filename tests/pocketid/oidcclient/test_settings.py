@@ -35,7 +35,7 @@ async def test_every_declared_field_is_written(env: Harness) -> None:
         ],
     )
     await env.settle()
-    found = env.server_client().settings
+    found = dict(env.server_client().settings)
     identity = found.pop("federatedIdentities")[0]
     assert found == {
         "name": "Wiki",
@@ -52,6 +52,10 @@ async def test_every_declared_field_is_written(env: Harness) -> None:
         "accessTokenDurationMinutes": 5,
         "refreshTokenDurationMinutes": 6,
         "backchannelLogoutURL": "",
+        "disabled": False,
+        "deviceCodeEnabled": True,
+        "tokenSigningAlg": "",
+        "claimMappingPolicyId": "",
     }
     assert (identity["issuer"], identity["subject"], identity["replayProtection"]) == (
         "https://ci.example.org",
@@ -69,7 +73,7 @@ async def test_manual_edit_is_reverted_and_undeclared_callbacks_are_kept(env: Ha
     env.server_client().settings |= {"skipConsent": True, "callbackURLs": ["https://ui.example.org/cb"]}
     env.fake.journal.clear()
     await env.settle()
-    assert env.server_writes() == [f"PUT oidc/clients/{env.server_client().id}"]
+    assert env.server_writes() == [f"UPDATE clients/{env.server_client().id}"]
     assert env.server_client().settings["skipConsent"] is False
     assert env.server_client().settings["callbackURLs"] == ["https://ui.example.org/cb"]
     assert (await env.status())["callbackUrls"] == ["https://ui.example.org/cb"]
@@ -115,7 +119,7 @@ async def test_ready_requires_a_successful_readback(env: Harness) -> None:
     await env.create()
     await env.settle()
     await env.edit(description="new")
-    env.fake.faults.add("status", method="GET", path=f"*/oidc/clients/{env.server_client().id}", skip=1)
+    env.fake.faults.add("status", method="GET", path=f"clients/{env.server_client().id}", skip=1)
     await env.reconcile_once()
     assert (await env.ready_status())[0] == "False/GetError"
     assert env.server_client().settings["description"] == "new"
@@ -126,6 +130,7 @@ async def test_ready_requires_a_successful_readback(env: Harness) -> None:
 
 
 @pytest.mark.case("PIDX16")
+@pytest.mark.pocketid("2.14.0")
 async def test_unsupported_field_is_reported_and_sent_after_an_upgrade(env: Harness) -> None:
     await env.create(backchannelLogoutUrl="https://wiki.example.org/logout")
     await env.settle()
@@ -142,6 +147,7 @@ async def test_unsupported_field_is_reported_and_sent_after_an_upgrade(env: Harn
 
 @pytest.mark.parametrize(("says", "hours"), [("unknown", 0), ("2.17.0", 1)])
 @pytest.mark.case("PIDX16")
+@pytest.mark.pocketid("2.14.0")
 async def test_unsupported_feature_is_retried_after_an_upgrade_or_an_hour(env: Harness, says: str, hours: int) -> None:
     env.fake.upgrade(says, (2, 14))
     await env.reconcile_instance()
@@ -157,6 +163,7 @@ async def test_unsupported_feature_is_retried_after_an_upgrade_or_an_hour(env: H
     assert env.server_client().settings["backchannelLogoutURL"] == "https://wiki.example.org/logout"
 
 
+@pytest.mark.pocketid("2.14.0")
 async def test_unknown_version_detects_features_by_readback(env: Harness) -> None:
     env.fake.upgrade("unknown", (2, 14))
     await env.reconcile_instance()
@@ -168,7 +175,7 @@ async def test_unknown_version_detects_features_by_readback(env: Harness) -> Non
 
 @pytest.mark.case("PIDC8", "PIDX15")
 async def test_a_rate_limit_is_waited_for(env: Harness) -> None:
-    env.fake.faults.add("rate_limit", path="*/oidc/clients", times=-1, retry_after="17")
+    env.fake.faults.add("rate_limit", path="clients", times=-1, retry_after="17")
     await env.create()
     outcome = await env.settle()
     assert isinstance(outcome, Waiting)
@@ -195,6 +202,7 @@ def keyed(kid: str) -> JsonObject:
 
 
 @pytest.mark.case("PIDX16")
+@pytest.mark.pocketid("2.14.0")
 async def test_existing_public_key_is_kept_while_the_feature_seems_unsupported(env: Harness) -> None:
     """During a rolling upgrade, an old replica ignores the public keys of another client."""
     env.fake.upgrade("2.17.0")
@@ -234,6 +242,7 @@ def identities(env: Harness, id: str) -> list[JsonObject]:
     return found
 
 
+@pytest.mark.pocketid("2.14.0")
 async def test_instance_with_a_rejected_key_does_not_reset_unsupported_features(env: Harness) -> None:
     env.fake.upgrade("2.17.0", (2, 14))
     await env.reconcile_instance()

@@ -79,7 +79,7 @@ async def test_undeclared_lists_of_an_adopted_client_do_not_count(env: Harness) 
 
 
 async def test_keys_from_a_config_map_count_towards_the_limit(env: Harness) -> None:
-    env.fake.upgrade("2.17.0")
+    env.fake.at_least("2.17.0")
     await env.reconcile_instance()
     keys = [{"kty": "RSA", "e": "AQAB", "n": "x" * 1000, "kid": str(number)} for number in range(80)]
     env.fake.journal.clear()

@@ -129,5 +129,5 @@ async def test_admin_check_reuses_the_shared_client_list(env: Harness) -> None:
         for _ in range(2):
             await reconcile_until_stable(INSTANCES, ctx, INSTANCE_KEY)
             await reconcile_until_stable(CONTROLLER, ctx, KEY)
-    listed = [item for item in env.fake.journal.entries if item.method == "GET" and item.path == "/api/oidc/clients"]
+    listed = [item for item in env.fake.journal.entries if item.method == "GET" and item.target == "clients"]
     assert len(listed) == 1

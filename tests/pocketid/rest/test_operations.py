@@ -81,7 +81,7 @@ async def test_writing_back_what_was_read_changes_nothing(fake: Fake, pocketid: 
 
 @pytest.mark.case("PIDC1")
 async def test_body_covers_every_writable_field(fake: Fake, pocketid: PocketID) -> None:
-    fake.upgrade("2.17.0")
+    fake.at_least("2.17.0")
     created = await pocketid.create_oidc_client(WHOLE)
     kept = {name for name in fake.store.clients["whole"].settings if name != "federatedIdentities"} | {"credentials"}
     assert set(created.client.body()) == kept - {*CLIENT_SETTINGS_OF_V3, "description"} | {"notes"}
@@ -100,13 +100,13 @@ async def test_unknown_fields_are_written_back_unchanged(pocketid: PocketID) -> 
 async def test_fields_dropped_by_an_older_server_are_listed(fake: Fake, pocketid: PocketID) -> None:
     old = (await pocketid.create_oidc_client(WHOLE)).client
     assert set(dropped(WHOLE, old.raw)) == {"backchannelLogoutURL", "credentials.federatedIdentities[1].publicKeys"}
-    fake.upgrade("2.17.0")
+    fake.at_least("2.17.0")
     new = await pocketid.update_oidc_client(old, WHOLE)
     assert dropped(WHOLE, new.raw) == ()
 
 
 async def test_newer_server_creates_a_secret_with_the_client(fake: Fake, pocketid: PocketID) -> None:
-    fake.upgrade("2.17.0")
+    fake.at_least("2.17.0")
     created = await pocketid.create_oidc_client({"name": "app"})
     assert created.secret is not None
     assert fake.authenticates(created.client.id, created.secret.value.reveal())
@@ -119,7 +119,7 @@ async def test_older_server_creates_no_secret_with_the_client(pocketid: PocketID
 
 
 async def test_a_public_client_comes_without_a_secret(fake: Fake, pocketid: PocketID) -> None:
-    fake.upgrade("2.17.0")
+    fake.at_least("2.17.0")
     assert (await pocketid.create_oidc_client({"name": "app", "isPublic": True})).secret is None
 
 
@@ -146,7 +146,7 @@ async def test_an_id_cannot_climb_to_another_path(fake: Fake, pocketid: PocketID
 
 async def test_failed_group_write_is_retried(fake: Fake, pocketid: PocketID) -> None:
     await pocketid.create_oidc_client({"id": "app", "name": "app"})
-    fake.faults.add("status", method="PUT", path="*/allowed-user-groups")
+    fake.faults.add("status", method="UPDATE", path="*/allowed-user-groups")
     await pocketid.update_oidc_client_allowed_groups("app", [])
     assert pocketid.calls["update_oidc_client_allowed_groups"] == 2
 
