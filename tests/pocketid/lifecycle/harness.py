@@ -11,7 +11,6 @@ from typing import Any
 
 from tests.crashpoints import cached_context, reconcile_until_stable
 from tests.fakes.pocketid import API_KEY, Fake, serving
-from tests.fakes.pocketid.versions import DEFAULT_VERSION
 from tests.pocketid.base_harness import BaseHarness, create_namespace, decoded_data, install_crds
 from tests.real.prepared_apiserver import prepared_apiserver
 
@@ -145,9 +144,7 @@ def ready_message(obj: JsonObject | None) -> str:
 
 
 @contextlib.asynccontextmanager
-async def harness(
-    folder: Path, controller: ControllerSpec[Any, Any], version: str = DEFAULT_VERSION
-) -> AsyncIterator[Harness]:
+async def harness(folder: Path, controller: ControllerSpec[Any, Any], version: str = "") -> AsyncIterator[Harness]:
     """Yield a harness with a Ready instance in the objects' namespace."""
     fake = Fake(version)
     async with prepared_apiserver(folder, prepare) as client, serving(fake) as url:
@@ -159,7 +156,7 @@ async def harness(
 
 @contextlib.asynccontextmanager
 async def tenant_harness(
-    folder: Path, controller: ControllerSpec[Any, Any], version: str = DEFAULT_VERSION
+    folder: Path, controller: ControllerSpec[Any, Any], version: str = ""
 ) -> AsyncIterator[Harness]:
     """Yield a harness whose instance is in another namespace, and allows but does not trust the objects' namespace."""
     async with harness(folder, controller, version) as created:
