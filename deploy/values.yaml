@@ -67,7 +67,7 @@ operator:
   defaultLogoUrl: "https://cdn.jsdelivr.net/gh/homarr-labs/dashboard-icons/png/{{name}}.png"
   defaultDarkLogoUrl: "https://cdn.jsdelivr.net/gh/homarr-labs/dashboard-icons/png/{{name}}-light.png"
   # Server image for instances without spec.image. A running server keeps its minor version until you set spec.image.
-  defaultPocketIdImage: "ghcr.io/pocket-id/pocket-id:v2.19.3-distroless"
+  defaultPocketIdImage: "ghcr.io/pocket-id/pocket-id:v3.6.0"
 
 # Further environment variables of the operator: RESYNC_INTERVAL, TZ and others (docs/reference/pocketid.md, "Operator settings"), SSL_CERT_FILE.
 # Proxies are not used, whatever is set.

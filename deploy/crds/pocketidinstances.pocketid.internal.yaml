@@ -263,6 +263,22 @@ spec:
                 description: Address that applications use for tokens and keys.
                 maxLength: 2048
                 pattern: ^https?://
+              previousAppUrl:
+                type: string
+                description: The former appUrl, whose passkeys keep working during a move to another domain. Needs Pocket-ID
+                  3.6.
+                maxLength: 2048
+                pattern: ^https://[^/:]+/?$
+              replicas:
+                type: integer
+                format: int32
+                description: Number of pods. Only 1 is supported.
+              updateStrategy:
+                type: string
+                enum:
+                - Recreate
+                - RollingUpdate
+                description: How the pod is replaced. Only Recreate is supported.
               deploymentType:
                 type: string
                 enum:
@@ -275,8 +291,8 @@ spec:
                 default: Deployment
               image:
                 type: string
-                description: 'Image of the server. Default: the operator''s POCKET_ID_IMAGE, which never upgrades a running
-                  server to a newer minor version.'
+                description: 'Image of the server, with a tag that names its version. Default: the operator''s POCKET_ID_IMAGE,
+                  which starts only on empty storage and never upgrades a server to a newer minor version.'
                 minLength: 1
                 maxLength: 512
               databaseUrl:
@@ -868,6 +884,48 @@ spec:
                     type: string
                     description: Folder of the volume that is mounted.
                     maxLength: 1024
+                  cache:
+                    type: object
+                    description: Cache volume; an emptyDir by default. Needs Pocket-ID 3.
+                    properties:
+                      enabled:
+                        type: boolean
+                        description: Whether the cache outlives the pod.
+                        default: false
+                      existingClaim:
+                        type: string
+                        description: Name of an existing PersistentVolumeClaim.
+                        minLength: 1
+                        maxLength: 253
+                      storageClass:
+                        type: string
+                        description: Storage class of the volume.
+                        maxLength: 253
+                      size:
+                        x-kubernetes-int-or-string: true
+                        description: Size of the volume, as a quantity or in bytes.
+                        minLength: 1
+                        maxLength: 64
+                        default: 1Gi
+                      accessModes:
+                        type: array
+                        items:
+                          type: string
+                        description: Access modes of the volume.
+                        maxItems: 8
+                        x-kubernetes-list-type: atomic
+                        default:
+                        - ReadWriteOnce
+                      path:
+                        type: string
+                        description: Where the volume is mounted.
+                        minLength: 1
+                        maxLength: 1024
+                        default: /app/cache
+                      subPath:
+                        type: string
+                        description: Folder of the volume that is mounted.
+                        maxLength: 1024
                   extraVolumeMounts:
                     type: array
                     items:
@@ -1219,6 +1277,17 @@ spec:
                     - required
                     description: Whether users must verify their address. It takes priority over verification. Needs Pocket-ID
                       2.19.
+                  loginCodes:
+                    type: string
+                    enum:
+                    - disabled
+                    - enabled
+                    - optIn
+                    description: Login codes by email. It takes priority over oneTimeAccessAsUnauthenticated. Needs Pocket-ID
+                      3.
+                  loginCodesForAdmins:
+                    type: boolean
+                    description: 'Whether administrators get such codes too; default: false. Needs Pocket-ID 3.'
               ldap:
                 type: object
                 description: A directory.
@@ -1387,6 +1456,9 @@ spec:
                     type: boolean
                     description: Whether users that left the directory are disabled rather than deleted.
                     default: true
+                  allowProfilePictureOverride:
+                    type: boolean
+                    description: Whether users may replace their picture. Needs Pocket-ID 3.
                   attributes:
                     type: object
                     description: Attributes of the directory.
@@ -1418,6 +1490,10 @@ spec:
                       userProfilePicture:
                         type: string
                         description: Picture.
+                        maxLength: 256
+                      userLanguage:
+                        type: string
+                        description: Language. Needs Pocket-ID 3.
                         maxLength: 256
                       groupMember:
                         type: string
@@ -1463,6 +1539,10 @@ spec:
                       userProfilePicture:
                         type: string
                         description: Picture.
+                        maxLength: 256
+                      userLanguage:
+                        type: string
+                        description: Language. Needs Pocket-ID 3.
                         maxLength: 256
                       groupMember:
                         type: string
@@ -1521,15 +1601,116 @@ spec:
                     maxLength: 50
                   accentColor:
                     type: string
-                    description: Colour of buttons.
+                    description: Colour of buttons. appearance takes priority.
                     maxLength: 64
+                  appearance:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                    description: Layout and colours, such as layout and primary. Needs Pocket-ID 3.
+                    x-kubernetes-map-type: atomic
+                  assets:
+                    type: object
+                    description: Images and font. Needs Pocket-ID 3.1.
+                    properties:
+                      logoLight:
+                        type: object
+                        description: Logo in light mode.
+                        properties:
+                          filePath:
+                            type: string
+                            description: Absolute path of the file.
+                            maxLength: 1024
+                            pattern: ^/.
+                        required:
+                        - filePath
+                      logoDark:
+                        type: object
+                        description: Logo in dark mode.
+                        properties:
+                          filePath:
+                            type: string
+                            description: Absolute path of the file.
+                            maxLength: 1024
+                            pattern: ^/.
+                        required:
+                        - filePath
+                      emailLogo:
+                        type: object
+                        description: Logo in emails.
+                        properties:
+                          filePath:
+                            type: string
+                            description: Absolute path of the file.
+                            maxLength: 1024
+                            pattern: ^/.
+                        required:
+                        - filePath
+                      squareLogo:
+                        type: object
+                        description: Icon, since 3.6.
+                        properties:
+                          filePath:
+                            type: string
+                            description: Absolute path of the file.
+                            maxLength: 1024
+                            pattern: ^/.
+                        required:
+                        - filePath
+                      favicon:
+                        type: object
+                        description: Icon in browser tabs.
+                        properties:
+                          filePath:
+                            type: string
+                            description: Absolute path of the file.
+                            maxLength: 1024
+                            pattern: ^/.
+                        required:
+                        - filePath
+                      font:
+                        type: object
+                        description: Font of titles.
+                        properties:
+                          filePath:
+                            type: string
+                            description: Absolute path of the file.
+                            maxLength: 1024
+                            pattern: ^/.
+                        required:
+                        - filePath
+                      backgroundImage:
+                        type: object
+                        description: Background.
+                        properties:
+                          filePath:
+                            type: string
+                            description: Absolute path of the file.
+                            maxLength: 1024
+                            pattern: ^/.
+                        required:
+                        - filePath
+                      defaultProfilePicture:
+                        type: object
+                        description: Picture of users who have none.
+                        properties:
+                          filePath:
+                            type: string
+                            description: Absolute path of the file.
+                            maxLength: 1024
+                            pattern: ^/.
+                        required:
+                        - filePath
+                  iconLibraryUrl:
+                    type: string
+                    description: Icons that the admin page offers, or disabled. Needs Pocket-ID 2.18.
+                    maxLength: 2048
                   homePageUrl:
                     type: string
                     description: Where users land after a login.
                     maxLength: 2048
                   disableAnimations:
                     type: boolean
-                    description: Disables animations.
+                    description: Disables animations in Pocket-ID 2.
                     default: false
                   sessionDuration:
                     type: integer
@@ -1539,18 +1720,302 @@ spec:
                   configDisabled:
                     type: boolean
                     description: 'Disables the settings page, so that settings come only from this resource; default: true.'
+              uiConfigDisabled:
+                type: boolean
+                description: The name that pocket-id-operator 1.x uses for ui.configDisabled.
+              allowInsecureCallbackUrls:
+                type: boolean
+                description: 'Allows plain HTTP callbacks outside loopback. Default: false on Pocket-ID 3, and true on 2.'
+              deviceLoginEnabled:
+                type: boolean
+                description: 'Whether users may sign in with another device; default: true. Needs Pocket-ID 3.'
+              enabledFeatures:
+                type: array
+                items:
+                  type: string
+                description: Features that the admin page shows. Needs Pocket-ID 3.
+                maxItems: 64
+                x-kubernetes-list-type: atomic
+              auditLogStream:
+                type: object
+                description: Forwards the audit log. Needs Pocket-ID 3.
+                properties:
+                  url:
+                    type: object
+                    description: Address of the collector.
+                    properties:
+                      value:
+                        type: string
+                        description: Inline value. Prefer a Secret.
+                        minLength: 1
+                        maxLength: 4096
+                      valueFrom:
+                        type: object
+                        description: Where the value is kept.
+                        properties:
+                          secretKeyRef:
+                            type: object
+                            description: The key of a Secret in the same namespace.
+                            properties:
+                              name:
+                                type: string
+                                description: Name of the Secret.
+                                minLength: 1
+                                maxLength: 253
+                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                              key:
+                                type: string
+                                description: Key in its data.
+                                minLength: 1
+                                maxLength: 253
+                                pattern: ^[-._a-zA-Z0-9]+$
+                              optional:
+                                type: boolean
+                                description: Whether the Secret or the key may be missing, where the field allows it.
+                            required:
+                            - name
+                            - key
+                          configMapKeyRef:
+                            type: object
+                            description: The key of a ConfigMap in the same namespace.
+                            properties:
+                              name:
+                                type: string
+                                description: Name of the ConfigMap.
+                                minLength: 1
+                                maxLength: 253
+                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                              key:
+                                type: string
+                                description: Key in its data.
+                                minLength: 1
+                                maxLength: 253
+                                pattern: ^[-._a-zA-Z0-9]+$
+                              optional:
+                                type: boolean
+                                description: Whether the ConfigMap or the key may be missing.
+                            required:
+                            - name
+                            - key
+                          fieldRef:
+                            type: object
+                            description: A field of the pod.
+                            properties:
+                              fieldPath:
+                                type: string
+                                description: Path of the field.
+                                minLength: 1
+                                maxLength: 1024
+                              apiVersion:
+                                type: string
+                                description: 'API version of the path; default: v1.'
+                                maxLength: 64
+                            required:
+                            - fieldPath
+                          resourceFieldRef:
+                            type: object
+                            description: A resource request or limit.
+                            properties:
+                              resource:
+                                type: string
+                                description: The resource, such as limits.memory.
+                                minLength: 1
+                                maxLength: 253
+                              containerName:
+                                type: string
+                                description: Name of the container.
+                                maxLength: 63
+                              divisor:
+                                x-kubernetes-int-or-string: true
+                                description: 'Unit of the value; default: 1.'
+                            required:
+                            - resource
+                          fileKeyRef:
+                            type: object
+                            description: A variable in an env file.
+                            properties:
+                              volumeName:
+                                type: string
+                                description: Name of the volume.
+                                minLength: 1
+                                maxLength: 63
+                              path:
+                                type: string
+                                description: Path of the file in the volume.
+                                minLength: 1
+                                maxLength: 1024
+                              key:
+                                type: string
+                                description: Name of the variable in the file.
+                                minLength: 1
+                                maxLength: 253
+                              optional:
+                                type: boolean
+                                description: Whether the file or the key may be missing.
+                                default: false
+                            required:
+                            - volumeName
+                            - path
+                            - key
+                        x-kubernetes-validations:
+                        - rule: '(has(self.secretKeyRef) ? 1 : 0) + (has(self.configMapKeyRef) ? 1 : 0) + (has(self.fieldRef)
+                            ? 1 : 0) + (has(self.resourceFieldRef) ? 1 : 0) + (has(self.fileKeyRef) ? 1 : 0) == 1'
+                          message: exactly one of secretKeyRef, configMapKeyRef, fieldRef, resourceFieldRef, fileKeyRef must
+                            be set
+                    x-kubernetes-validations:
+                    - rule: has(self.value) != has(self.valueFrom)
+                      message: exactly one of value and valueFrom must be set
+                  key:
+                    type: object
+                    description: Credential for the collector.
+                    properties:
+                      value:
+                        type: string
+                        description: Inline value. Prefer a Secret.
+                        minLength: 1
+                        maxLength: 4096
+                      valueFrom:
+                        type: object
+                        description: Where the value is kept.
+                        properties:
+                          secretKeyRef:
+                            type: object
+                            description: The key of a Secret in the same namespace.
+                            properties:
+                              name:
+                                type: string
+                                description: Name of the Secret.
+                                minLength: 1
+                                maxLength: 253
+                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                              key:
+                                type: string
+                                description: Key in its data.
+                                minLength: 1
+                                maxLength: 253
+                                pattern: ^[-._a-zA-Z0-9]+$
+                              optional:
+                                type: boolean
+                                description: Whether the Secret or the key may be missing, where the field allows it.
+                            required:
+                            - name
+                            - key
+                          configMapKeyRef:
+                            type: object
+                            description: The key of a ConfigMap in the same namespace.
+                            properties:
+                              name:
+                                type: string
+                                description: Name of the ConfigMap.
+                                minLength: 1
+                                maxLength: 253
+                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                              key:
+                                type: string
+                                description: Key in its data.
+                                minLength: 1
+                                maxLength: 253
+                                pattern: ^[-._a-zA-Z0-9]+$
+                              optional:
+                                type: boolean
+                                description: Whether the ConfigMap or the key may be missing.
+                            required:
+                            - name
+                            - key
+                          fieldRef:
+                            type: object
+                            description: A field of the pod.
+                            properties:
+                              fieldPath:
+                                type: string
+                                description: Path of the field.
+                                minLength: 1
+                                maxLength: 1024
+                              apiVersion:
+                                type: string
+                                description: 'API version of the path; default: v1.'
+                                maxLength: 64
+                            required:
+                            - fieldPath
+                          resourceFieldRef:
+                            type: object
+                            description: A resource request or limit.
+                            properties:
+                              resource:
+                                type: string
+                                description: The resource, such as limits.memory.
+                                minLength: 1
+                                maxLength: 253
+                              containerName:
+                                type: string
+                                description: Name of the container.
+                                maxLength: 63
+                              divisor:
+                                x-kubernetes-int-or-string: true
+                                description: 'Unit of the value; default: 1.'
+                            required:
+                            - resource
+                          fileKeyRef:
+                            type: object
+                            description: A variable in an env file.
+                            properties:
+                              volumeName:
+                                type: string
+                                description: Name of the volume.
+                                minLength: 1
+                                maxLength: 63
+                              path:
+                                type: string
+                                description: Path of the file in the volume.
+                                minLength: 1
+                                maxLength: 1024
+                              key:
+                                type: string
+                                description: Name of the variable in the file.
+                                minLength: 1
+                                maxLength: 253
+                              optional:
+                                type: boolean
+                                description: Whether the file or the key may be missing.
+                                default: false
+                            required:
+                            - volumeName
+                            - path
+                            - key
+                        x-kubernetes-validations:
+                        - rule: '(has(self.secretKeyRef) ? 1 : 0) + (has(self.configMapKeyRef) ? 1 : 0) + (has(self.fieldRef)
+                            ? 1 : 0) + (has(self.resourceFieldRef) ? 1 : 0) + (has(self.fileKeyRef) ? 1 : 0) == 1'
+                          message: exactly one of secretKeyRef, configMapKeyRef, fieldRef, resourceFieldRef, fileKeyRef must
+                            be set
+                    x-kubernetes-validations:
+                    - rule: has(self.value) != has(self.valueFrom)
+                      message: exactly one of value and valueFrom must be set
+                  authHeader:
+                    type: string
+                    description: 'Header that carries the key; default: Authorization.'
+                    maxLength: 256
+                  format:
+                    type: string
+                    enum:
+                    - ndjson
+                    - json
+                    description: 'Format of a batch; default: ndjson.'
+                required:
+                - url
+              trustedPlatform:
+                type: string
+                description: Header with the client's address, such as CF-Connecting-IP. Any sender is trusted.
+                maxLength: 256
               userManagement:
                 type: object
                 description: Account and sign-up settings.
                 properties:
                   emailsVerified:
                     type: boolean
-                    description: Whether email addresses count as verified.
-                    default: false
+                    description: 'Whether email addresses count as verified; default: false.'
                   requireUserEmail:
                     type: boolean
-                    description: Whether every user needs an email address.
-                    default: true
+                    description: 'Whether every user needs an email address; default: true.'
                   allowOwnAccountEdit:
                     type: boolean
                     description: 'Whether users may change their own data; default: true.'
@@ -1560,17 +2025,16 @@ spec:
                     - disabled
                     - withToken
                     - open
-                    description: Who may sign up.
-                    default: disabled
+                    description: 'Who may sign up; default: disabled.'
                   sessionDuration:
                     type: integer
                     format: int64
-                    description: Minutes that a session lasts.
+                    description: 'Minutes that a session lasts; default: 60.'
                     minimum: 1
                     maximum: 43200
                   signupDefaultCustomClaims:
-                    type: string
-                    description: Claims given to new users, as a JSON array of objects with key and value.
+                    x-kubernetes-preserve-unknown-fields: true
+                    description: 'Claims given to new users: a list of key and value, or a string with it as JSON.'
                     maxLength: 65536
                   signupDefaultUserGroupIds:
                     type: array
@@ -1584,7 +2048,9 @@ spec:
                 additionalProperties:
                   x-kubernetes-preserve-unknown-fields: true
                 description: 'Passkey settings: userVerification (required or preferred), allowSyncedPasskeys (a boolean)
-                  and authenticatorAttachment (any, platform or cross-platform). Each key sets the variable WEBAUTHN_<KEY>.'
+                  and authenticatorAttachment (any, platform or cross-platform). Pocket-ID 3 adds attestation (none, verified,
+                  l1, l2 or l3), allowedFrameAncestors (a list of origins), fidoMdsUrl and fidoCmdsUrl. Any other key sets
+                  the variable WEBAUTHN_<KEY>.'
                 maxProperties: 32
               outboundAllowedHosts:
                 type: object
@@ -1637,6 +2103,14 @@ spec:
                     items:
                       type: string
                     description: 'For the keys of federated identities. Default: private and loopback.'
+                    minItems: 1
+                    maxItems: 256
+                    x-kubernetes-list-type: atomic
+                  applicationImage:
+                    type: array
+                    items:
+                      type: string
+                    description: 'For images given as URLs on the admin page, since Pocket-ID 3.1. Default: none.'
                     minItems: 1
                     maxItems: 256
                     x-kubernetes-list-type: atomic
@@ -1769,6 +2243,9 @@ spec:
                     x-kubernetes-validations:
                     - rule: has(self.value) != has(self.valueFrom)
                       message: exactly one of value and valueFrom must be set
+                  cloudflareLocationHeaders:
+                    type: boolean
+                    description: Trusts Cloudflare's location headers instead of a database. Needs Pocket-ID 2.17.
                   dbPath:
                     type: string
                     description: File of the database.
@@ -1909,8 +2386,8 @@ spec:
                 description: Disables rate limiting.
                 default: false
               localIPv6Ranges:
-                type: string
-                description: IPv6 networks that count as local, separated by commas.
+                x-kubernetes-preserve-unknown-fields: true
+                description: 'IPv6 networks that count as local: a list, or a string with commas.'
                 maxLength: 1024
               trustedProxies:
                 x-kubernetes-preserve-unknown-fields: true
@@ -2186,7 +2663,8 @@ spec:
                 items:
                   type: string
                 description: 'Behavior kept from pocket-id-operator. AdminPage: settings come from the admin page until the
-                  spec declares any. LDAPSoftDelete: users who leave the directory are disabled, unless spec.env sets LDAP_SOFT_DELETE_USERS.
+                  spec declares any. AdminPageDefaults: it supplies those that the spec omits, until uiConfigDisabled is set.
+                  LDAPSoftDelete: users who leave the directory are disabled, unless spec.env sets LDAP_SOFT_DELETE_USERS.
                   PrivateProxies: proxies in private networks are trusted while the route is enabled and trustedProxies is
                   unset. AllAddresses: the server also listens on localhost. runAsUser=N, runAsGroup=N, fsGroup=N: the pod
                   keeps these IDs unless podSecurityContext sets them.'

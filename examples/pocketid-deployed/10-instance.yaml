@@ -14,7 +14,7 @@ metadata:
   labels:
     env: prod
 spec:
-  image: pocket-id:v2.17.0
+  image: pocket-id:v3.6.0
   appUrl: https://id.example.org
   encryptionKey:
     generate: true

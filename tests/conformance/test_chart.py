@@ -269,7 +269,7 @@ def test_the_logo_values_reach_the_operator_unless_env_sets_them():
     assert default["AUTOGENERATE_LOGOS"] == "true"
     assert default["DEFAULT_LOGO_URL"].endswith("/dashboard-icons/png/{{name}}.png")
     assert default["DEFAULT_DARK_LOGO_URL"].endswith("/{{name}}-light.png")
-    assert "/pocket-id:v2." in default["POCKET_ID_IMAGE"]
+    assert "/pocket-id:v3." in default["POCKET_ID_IMAGE"]
     changed = variables(
         "operator.autoGenerateLogos=false",
         "operator.defaultDarkLogoUrl=",

@@ -23,7 +23,7 @@ NAMESPACE = "identity"
 def reader(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Reader]:
     """A machine with the example's image, as the page's `moorage up --image` starts it."""
     folder = tmp_path_factory.mktemp("deployed-reader")
-    with machine(folder, "--image", f"{NAME}={recipe(folder / 'images', '2.17.0')}") as up:
+    with machine(folder, "--image", f"{NAME}={recipe(folder / 'images', '3.6.0')}") as up:
         yield Reader(up, copy(folder))
 
 

@@ -26,6 +26,9 @@ OTHER_DEFAULTS = {
     # An omitted restriction must be distinguishable from a lifted one.
     "PocketIDInstance spec.ui.configDisabled",
     "PocketIDInstance spec.userManagement.allowOwnAccountEdit",
+    "PocketIDInstance spec.userManagement.allowUserSignups",
+    "PocketIDInstance spec.userManagement.emailsVerified",
+    "PocketIDInstance spec.userManagement.requireUserEmail",
     "PocketIDOIDCClient spec.accessTokenDurationMinutes",
     "PocketIDOIDCClient spec.refreshTokenDurationMinutes",
     "PocketIDOIDCClient spec.pkceEnabled",
@@ -82,8 +85,6 @@ def test_a_client_needs_no_spec():
 @pytest.mark.parametrize(
     ("kind", "spec", "path"),
     [
-        ("PocketIDInstance", {"replicas": 2}, "spec.replicas"),
-        ("PocketIDInstance", {"ui": {"appearance": {}}}, "spec.ui.appearance"),
         ("PocketIDInstance", {"external": {"clientCredentials": {}}}, "spec.external.clientCredentials"),
         ("PocketIDOIDCClient", {"apiAccess": [{"builtIn": True}]}, "spec.apiAccess[0].builtIn"),
     ],

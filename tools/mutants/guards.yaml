@@ -188,6 +188,10 @@ moorage/pocketid/tenancy/namespaces.py:
   functions: [admits]
 moorage/pocketid/instance/workload/holds.py:
   tests: [tests/pocketid/instance/test_holds.py, tests/pocketid/instance/test_harmful_edits.py]
+moorage/pocketid/instance/workload/upgrades.py:
+  tests: [tests/pocketid/instance/test_image_choice.py, tests/pocketid/instance/test_default_image.py, tests/pocketid/instance/test_crossing.py]
+moorage/pocketid/instance/workload/crossing.py:
+  tests: [tests/pocketid/instance/test_crossing.py]
 moorage/pocketid/instance/workload/decide.py:
   tests: [tests/pocketid/instance/test_first_user.py]
   functions: [route_awaits_first_user]

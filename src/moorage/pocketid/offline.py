@@ -27,7 +27,8 @@ from .instance.state import (
     WorkloadState,
     WriteChild,
 )
-from .instance.workload import render
+from .instance.workload import pods, render
+from .instance.workload.children import LAST_INSTANCE
 from .instance.workload.decide import POST_START_RULES, STARTUP_RULES
 from .instance.workload.observe import referenced_secrets
 from .lifecycle.client_factory import data_text
@@ -55,7 +56,7 @@ def children(obj: JsonObject, secrets: Iterable[JsonObject], image: str, now: da
     instance = KIND.parse({**obj, "metadata": {**obj["metadata"], "uid": _UID}})
     named = {Key(instance.metadata.namespace, name) for name in referenced_secrets(instance)}
     sources = {item["metadata"]["name"]: as_stored(item) for item in secrets if namespaced_key(item) in named}
-    deployed = WorkloadState(instance.spec.image or image, _existing_claim(instance), sources)
+    deployed = WorkloadState(pods.written_image(instance.spec) or image, _existing_claim(instance), sources)
     manifests: list[JsonObject] = []
     for rule in (*STARTUP_RULES, *POST_START_RULES):
         state = InstanceState(instance, render.address(instance), "", None, 0.0, now, deployed, has_users=True)
@@ -69,12 +70,12 @@ def children(obj: JsonObject, secrets: Iterable[JsonObject], image: str, now: da
 
 
 def _existing_claim(instance: PocketIDInstance) -> Live:
-    """A placeholder for the existing claim that the spec names, if any.
+    """A placeholder for each existing claim that the spec names.
 
     The claim is assumed to exist. It is often created elsewhere, and nothing is rendered from its content.
     """
-    name = instance.spec.volume.existing_claim
-    return {("PersistentVolumeClaim", name): {"metadata": {"name": name}}} if name else {}
+    names = (instance.spec.volume.existing_claim, instance.spec.cache.existing_claim)
+    return {("PersistentVolumeClaim", name): {"metadata": {"name": name}} for name in names if name}
 
 
 def _simulate(
@@ -111,4 +112,5 @@ def _without_digests(manifest: JsonObject) -> JsonObject:
     pod = ((shown.get("spec") or {}).get("template") or {}).get("metadata") or {}
     for name in (KEY_HASH, SETTINGS_HASH):
         (pod.get("annotations") or {}).pop(name, None)
+    (shown["metadata"].get("annotations") or {}).pop(LAST_INSTANCE, None)
     return shown

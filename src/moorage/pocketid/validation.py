@@ -3,7 +3,7 @@
 The schema and CEL rules run here too, so that results are the same with an outdated or missing CRD.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, Final
 
@@ -25,14 +25,7 @@ type Check[R] = Callable[[R, Review], Iterable[Finding]]
 _UNRELEASED: Final = "it is pocket-id-operator's field for an unreleased Pocket-ID, newer than 2.19"
 _UNRELEASED_FIELDS: Final = {
     "PocketIDInstance": {
-        "spec.builtInAPI": "remove it",
-        "spec.enabledFeatures": "remove it",
         "spec.external.clientCredentials": "use apiKeySecretRef",
-        "spec.francis": "remove it",
-        "spec.persistence.cache": "remove it",
-        "spec.replicas": "remove it, and one pod runs",
-        "spec.ui.appearance": "use accentColor and disableAnimations",
-        "spec.updateStrategy": "remove it",
     },
     "PocketIDOIDCClient": {
         "spec.apiAccess.builtIn": "remove the entry",
@@ -42,7 +35,10 @@ _UNRELEASED_FIELDS: Final = {
 
 
 def admission[R: Resource](
-    kind: Kind[R], checks: Sequence[Check[R]], conflict_keys: Callable[[JsonObject], Iterable[str]]
+    kind: Kind[R],
+    checks: Sequence[Check[R]],
+    conflict_keys: Callable[[JsonObject], Iterable[str]],
+    unsupported: Mapping[str, str] | None = None,
 ) -> Admission:
     """Build a kind's admission. Objects that share a conflict key are checked against each other."""
     return Admission(
@@ -50,7 +46,7 @@ def admission[R: Resource](
         partial(with_defaults, kind),
         partial(validate, kind, checks),
         meets=conflict_keys,
-        unsupported=unreleased_fields(kind.kind),
+        unsupported={**unreleased_fields(kind.kind), **(unsupported or {})},
     )
 
 

@@ -247,6 +247,7 @@ def _instance_with_secrets_from(source):
         "smtp": {"host": "mail.example.test", "from": "a@example.test", "password": value},
         "ldap": {"url": "ldaps://ldap.example.test", "bindDN": "cn=a", "bindPassword": value, "base": "dc=test"},
         "geoip": {"maxmindLicenseKey": value, "dbUrl": value},
+        "auditLogStream": {"url": value, "key": value},
     }
 
 
@@ -273,14 +274,36 @@ def _instances():
 
     probe = {"httpGet": {"path": "/healthz", "port": 1411}}
     security = {"seccompProfile": {"type": "RuntimeDefault"}}
-    features = ("clientLogo", "clientMetadata", "ldapPicture", "scim", "backchannelLogout", "federatedJwks")
+    features = (
+        "clientLogo",
+        "clientMetadata",
+        "ldapPicture",
+        "scim",
+        "backchannelLogout",
+        "federatedJwks",
+        "applicationImage",
+    )
+    assets = (
+        "logoLight",
+        "logoDark",
+        "emailLogo",
+        "squareLogo",
+        "favicon",
+        "font",
+        "backgroundImage",
+        "defaultProfilePicture",
+    )
     ldap = _instance_with_secrets_from({"secretKeyRef": KEY})["ldap"]
     yield generated | {"ldap": ldap | {"attributeMapping": {"userEmail": "mail"}}}
     yield from _one_at_a_time(
         generated,
         {
             "env": [{"name": "A", "value": "a"}],
-            "persistence": {"accessModes": ["ReadWriteOnce"], "extraVolumeMounts": [{"name": "a", "mountPath": "/a"}]},
+            "persistence": {
+                "accessModes": ["ReadWriteOnce"],
+                "cache": {"accessModes": ["ReadWriteOnce"]},
+                "extraVolumeMounts": [{"name": "a", "mountPath": "/a"}],
+            },
             "resources": RESOURCES,
             "podSecurityContext": security,
             "containerSecurityContext": security,
@@ -305,7 +328,12 @@ def _instances():
             "ldap": ldap | {"attributes": {"userEmail": "mail"}},
             "logging": {"json": True},
             "tracing": {"endpoint": "https://traces.example.test"},
-            "ui": {"appName": "a"},
+            "ui": {
+                "appName": "a",
+                "appearance": {"layout": "classic"},
+                "assets": {name: {"filePath": "/a"} for name in assets},
+            },
+            "enabledFeatures": ["ldap"],
             "userManagement": {"signupDefaultUserGroupIds": ["a"]},
             "webauthn": {"userVerification": "required"},
             "outboundAllowedHosts": {feature: ["a.example.test"] for feature in features},

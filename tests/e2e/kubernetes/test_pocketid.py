@@ -27,7 +27,7 @@ NAMESPACE = "identity"
 def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     """The cluster, whose node has an image of a Pocket-ID, with the example applied by kubectl."""
     folder = tmp_path_factory.mktemp("pocketid-cluster")
-    image = f"{NAME}={recipe(folder / 'images', '2.17.0')}"
+    image = f"{NAME}={recipe(folder / 'images', '3.6.0')}"
     with cluster(folder, images=[image]) as found:
         asyncio.run(_applied(found))
         yield found

@@ -18,6 +18,7 @@ from tests.e2e.one_machine.machine import Machine, machine
 from tests.e2e.one_machine.pocketid_image import NAME, recipe
 from tests.real.process import TICK
 
+from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.meta import JsonObject, Key
 from moorage.kube import resources
 from moorage.pocketid.types.instance import KIND as INSTANCE
@@ -34,7 +35,7 @@ def moorage_up(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machine]:
     """`moorage up` with two versions of the image."""
     folder = tmp_path_factory.mktemp("pocketid")
     images = [
-        part for version in ("2.14.0", "2.17.0") for part in ("--image", f"{NAME}={recipe(folder / 'images', version)}")
+        part for version in ("2.14.0", "3.6.0") for part in ("--image", f"{NAME}={recipe(folder / 'images', version)}")
     ]
     with machine(folder, *images) as running:
         asyncio.run(_apply(running.kubeconfig))
@@ -136,10 +137,15 @@ async def _version_requests(api: Cloud) -> list[JsonObject]:
         return [item for item in entries if item["path"] == "/api/version/current"]
 
 
-async def test_upgrade_keeps_the_client_and_its_secret(api: Cloud) -> None:
+async def test_forced_upgrade_to_version_3_keeps_the_client_and_its_secret(api: Cloud) -> None:
     before = await _credentials(api)
-    await api.client.patch(INSTANCE.resource, api.key("main"), {"spec": {"image": f"{NAME}:v2.17.0"}})
-    await api.until(INSTANCE.resource, "main", lambda o: holds("Ready")(o) and o["status"]["version"] == "2.17.0")
+    await api.client.patch(INSTANCE.resource, api.key("main"), {"spec": {"image": f"{NAME}:v3.6.0"}})
+    held = await api.until(INSTANCE.resource, "main", lambda o: "heldChange" in o["status"])
+    assert (held["status"]["version"], await _login(api)) == ("2.14.0", 200)
+
+    annotations = {FORCE_ROLLOUT: held["status"]["heldChange"]["revision"]}
+    await api.client.patch(INSTANCE.resource, api.key("main"), {"metadata": {"annotations": annotations}})
+    await api.until(INSTANCE.resource, "main", lambda o: holds("Ready")(o) and o["status"]["version"] == "3.6.0")
     await api.until(CLIENT.resource, "wiki", holds("Ready"))
     assert await _credentials(api) == before
     assert await _login(api) == 200

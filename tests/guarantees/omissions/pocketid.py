@@ -326,7 +326,7 @@ UNJUDGED = {
             ldap.userSearchFilter ldap.userGroupSearchFilter webauthn ui.configDisabled ui.sessionDuration
             userManagement.allowOwnAccountEdit userManagement.sessionDuration emailNotifications.verificationMode
             outboundAllowedHosts.scim outboundAllowedHosts.backchannelLogout outboundAllowedHosts.federatedJwks
-            auditLogRetentionDays trustedProxies.cidrs
+            auditLogRetentionDays trustedProxies.cidrs uiConfigDisabled deviceLoginEnabled allowInsecureCallbackUrls
         """,
         "The fake does not read this setting, and its default admits nobody else and deletes nothing": """
             smtp.tls smtp.skipCertVerify emailNotifications.oneTimeAccessAsAdmin
@@ -335,6 +335,8 @@ UNJUDGED = {
             userManagement.allowUserSignups userManagement.signupDefaultCustomClaims
             userManagement.signupDefaultUserGroupIds outboundAllowedHosts.clientLogo outboundAllowedHosts.clientMetadata
             outboundAllowedHosts.ldapPicture rateLimitingDisabled trustedProxies.enabled cimdUrlAllowlist
+            emailNotifications.loginCodes emailNotifications.loginCodesForAdmins ldap.allowProfilePictureOverride
+            outboundAllowedHosts.applicationImage previousAppUrl trustedPlatform
         """,
         "The fake has no LDAP sync. It is required, or losing an identifier stops the rollout": " ".join(
             [
@@ -353,6 +355,7 @@ UNJUDGED = {
             labels annotations startupProbe readinessProbe livenessProbe persistence.extraVolumeMounts
         """,
         "The fake serves plain HTTP here. Omitting it is held back, which instance/test_tls.py checks": "tls.secretRef",
+        "Only the default is supported": "replicas updateStrategy",
         "It is free-form. The holds compare the pod that results from it": "env podTemplate",
         "Admission refuses a change that the existing workload or volume cannot follow": """
             deploymentType persistence.storageClass persistence.size persistence.accessModes
@@ -362,7 +365,9 @@ UNJUDGED = {
             emailNotifications.loginNotificationMode emailNotifications.apiKeyExpiration emailNotifications.verification
             logging.level logging.json tracing.endpoint ui.appName ui.accentColor ui.homePageUrl ui.disableAnimations
             geoip.maxmindLicenseKey.value geoip.maxmindLicenseKey.valueFrom geoip.dbPath geoip.dbUrl.value
-            geoip.dbUrl.valueFrom analyticsDisabled versionCheckDisabled localIPv6Ranges timezone
+            geoip.dbUrl.valueFrom analyticsDisabled versionCheckDisabled localIPv6Ranges timezone ui.appearance ui.assets.**
+            ui.iconLibraryUrl enabledFeatures geoip.cloudflareLocationHeaders auditLogStream.** persistence.cache.**
+            ldap.attributes.userLanguage ldap.attributeMapping.userLanguage
         """,
     },
     user.KIND.kind: {

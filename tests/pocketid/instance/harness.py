@@ -221,6 +221,14 @@ class Harness(BaseHarness):
     async def workload(self, rt: ResourceType = DEPLOYMENTS) -> JsonObject:
         return await self.client.get(rt, self.key)
 
+    async def container(self) -> JsonObject:
+        """The server's container in the Deployment."""
+        container: JsonObject = (await self.workload())["spec"]["template"]["spec"]["containers"][0]
+        return container
+
+    async def lose_status(self) -> None:
+        await self.client.patch(KIND.resource, self.key, {"status": None}, subresource="status")
+
     async def names(self) -> dict[str, list[str]]:
         """Children by kind."""
         return {

@@ -25,7 +25,7 @@ async def create_inherited(
     await env.client.create(PVCS, {"metadata": {**meta, "name": CLAIM}, "spec": claim})
     container = {
         "name": "pocket-id",
-        "image": IMAGE,
+        "image": spec.get("image") or IMAGE,
         "env": [{"name": name, "value": value} for name, value in (running or {}).items()],
         "volumeMounts": [{"name": "data", "mountPath": "/app/data"}],
     }

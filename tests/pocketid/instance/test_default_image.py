@@ -74,7 +74,7 @@ async def test_field_that_the_kept_image_would_ignore_is_refused(env, monkeypatc
 
 
 async def test_tag_of_an_unsupported_major_version_is_not_rolled_out(env):
-    await env.edit(image="pocket-id:v3-distroless")
+    await env.edit(image="pocket-id:v4")
 
     status, _, image = await reconciled(env)
 

@@ -13,6 +13,7 @@ from moorage.pocketid.types.instance import KIND
 NOW = datetime(2026, 11, 30, 12, tzinfo=UTC)
 SMALL: JsonObject = {"encryptionKey": {"generate": True}, "appUrl": "https://id.example.org"}
 MAIL = {"valueFrom": {"secretKeyRef": {"name": "mail", "key": "password"}}}
+WRITTEN_IMAGE = {"spec": {"containers": [{"name": "pocket-id", "image": "pocket-id:v3.6.0"}]}}
 
 
 def rendered(
@@ -67,7 +68,7 @@ def test_secret_without_a_namespace_is_in_the_default_namespace() -> None:
 
 
 def test_existing_claim_is_mounted_and_not_rendered() -> None:
-    found = rendered(persistence={"existingClaim": "data"})
+    found = rendered(persistence={"existingClaim": "data"}, podTemplate=WRITTEN_IMAGE)
     assert (found.why, names(found)) == ("", ["Service/main", "Deployment/main"])
     volumes = found.children[-1]["spec"]["template"]["spec"]["volumes"]
     assert {"claimName": "data"} in [volume.get("persistentVolumeClaim") for volume in volumes]

@@ -183,7 +183,7 @@ async def test_upgrade_restarts_the_pod_and_emits_an_event(env: Harness) -> None
 @pytest.mark.parametrize(
     ("image", "reason"),
     [
-        ("pocket-id:v3.0.0", "UnsupportedVersion"),
+        ("pocket-id:v4.0.0", "UnsupportedVersion"),
         ("pocket-id:v2.13.1", "UnsupportedVersion"),
         ("pocket-id:v2.16.0", "DowngradeRefused"),
     ],

@@ -17,6 +17,9 @@ from .rendering import children, parsed
 SERVER_VARIABLES = set((Path(__file__).parents[1] / "data" / "server-variables.txt").read_text().splitlines()[1:])
 LIBRARY_VARIABLES = {"TZ", "OTEL_EXPORTER_PROMETHEUS_HOST", "OTEL_EXPORTER_PROMETHEUS_PORT"}
 NEW = {"image": "pocket-id:v2.19.3"}
+V3 = {"image": "pocket-id:v3.6.0"}
+MAIL = {"smtp": {"host": "mail.example.org", "from": "id@example.org"}}
+CLAIMS = '[{"key": "team", "value": "red"}]'
 VERIFIED = {**NEW, "emailNotifications": {"verificationMode": "required"}}
 NO_VOLUME = {"persistence": {"enabled": False}, "databaseUrl": {"value": "postgres://db.test/id"}}
 SOURCES = [
@@ -51,9 +54,9 @@ def env(**values):
 @pytest.mark.parametrize(
     ("tag", "warned"),
     [
-        *((tag, True) for tag in (":v2.13.0", ":v3.0.0", ":v1", ":v3", ":v3-distroless", ":v3@sha256:0a")),
-        *((tag, True) for tag in ("", ":latest", ":latest-distroless", ":next")),
-        *((tag, False) for tag in (":v2.14.0", ":v2", ":v2-distroless", ":20261130", ":latest@sha256:0a")),
+        *((tag, True) for tag in (":v2.13.0", ":v4.0.0", ":v1", ":v4", ":v3-distroless", ":v4@sha256:0a")),
+        *((tag, True) for tag in ("", ":latest", ":latest-debian", ":next", ":latest@sha256:0a")),
+        *((tag, False) for tag in (":v2.14.0", ":v2", ":v2-distroless", ":20261130", ":v3", ":v3.6.0@sha256:0a")),
     ],
 )
 def test_an_unsupported_version_is_a_warning_at_admission(tag, warned):
@@ -64,7 +67,7 @@ def test_an_unsupported_version_is_a_warning_at_admission(tag, warned):
 @pytest.mark.parametrize(
     ("spec", "path", "warned"),
     [
-        ({"webauthn": {"attestation": "required"}}, "spec.webauthn[attestation]", True),
+        ({"webauthn": {"residentKey": "required"}}, "spec.webauthn[residentKey]", True),
         ({"webauthn": {"USER_VERIFICATION": "required"}}, "spec.webauthn", False),
         (VERIFIED, "spec.emailNotifications.verificationMode", True),
         ({**VERIFIED, **env(SMTP_HOST="mail.test")}, "spec.emailNotifications.verificationMode", False),
@@ -93,6 +96,7 @@ def test_the_startup_probe_can_be_replaced():
 
 
 def test_the_server_reads_every_rendered_variable():
+    """Version 3 is also given the names of version 2, of which its upgrade tool reads some."""
     spec = folders.plain(folders.CASES / "pocketid-instance" / "render" / "everything" / "given.yaml")["spec"]
     (workload,) = (item for item in children(parsed(spec)) if item["kind"] == "StatefulSet")
     variables = pods.server_env(workload["spec"]["template"])
@@ -109,6 +113,29 @@ def test_the_server_reads_every_rendered_variable():
         ({"trustedProxies": "192.0.2.1, 10.0.0.1/8"}, "TRUST_PROXY", "192.0.2.1, 10.0.0.1/8"),
         ({"webauthn": {"allowSyncedPasskeys": False}}, "WEBAUTHN_ALLOW_SYNCED_PASSKEYS", "false"),
         ({"webauthn": {"authenticatorAttachment": "platform"}}, "WEBAUTHN_AUTHENTICATOR_ATTACHMENT", "platform"),
+        ({"localIPv6Ranges": ["fd00::/8", "fe80::/10"]}, "LOCAL_IPV6_RANGES", "fd00::/8,fe80::/10"),
+        ({"localIPv6Ranges": "fd00::/8,fe80::/10"}, "LOCAL_IPV6_RANGES", "fd00::/8,fe80::/10"),
+        *(
+            ({"userManagement": {"signupDefaultCustomClaims": claims}}, "SIGNUP_DEFAULT_CUSTOM_CLAIMS", CLAIMS)
+            for claims in (CLAIMS, [{"key": "team", "value": "red"}])
+        ),
+        ({"uiConfigDisabled": False, "ui": {"appName": "a"}}, "UI_CONFIG_DISABLED", "false"),
+        (V3, "SESSION_DURATION", "60"),
+        (V3, "GEOLITE_DB_PATH", "/app/data/GeoLite2-City.mmdb"),
+        ({**V3, **MAIL}, "SMTP_ENABLED", "true"),
+        ({**V3, **env(SMTP_HOST="mail", SMTP_FROM="id@example.org")}, "SMTP_ENABLED", "true"),
+        (
+            {**V3, **MAIL, "emailNotifications": {"oneTimeAccessAsUnauthenticated": True}},
+            "EMAIL_LOGIN_CODES",
+            "enabled",
+        ),
+        ({**V3, **env(AUTO_CREATE_OIDC_CLIENT_SECRET="false")}, "AUTO_CREATE_CLIENT_SECRET", "false"),
+        (
+            {**V3, **env(DB_CONNECTION_STRING="file:data/pocket-id.db?_txlock=a")},
+            "DB_CONNECTION_STRING",
+            "data?_txlock=a",
+        ),
+        ({**V3, "ui": {"accentColor": "#fff"}}, "APPEARANCE", '{"primary": "#fff"}'),
         ({"tracing": {}}, "OTEL_TRACES_EXPORTER", "otlp"),
         ({"tracing": {"endpoint": "http://c:4318/"}}, "OTEL_EXPORTER_OTLP_ENDPOINT", "http://c:4318/"),
         ({"tracing": {"endpoint": "http://c/v1/traces"}}, "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "http://c/v1/traces"),
@@ -140,7 +167,7 @@ def test_outbound_hosts_are_joined_with_commas():
 
     variables = pods.server_env(rendered("Deployment", {**NEW, "outboundAllowedHosts": hosts})["spec"]["template"])
 
-    found = [variables[name] for name in SERVER_VARIABLES if name.startswith("OUTBOUND_")]
+    found = [variables[name] for name in SERVER_VARIABLES if name.startswith("OUTBOUND_") and name in variables]
     assert found == ["private,*.example.org,fd00::/8"] * len(features)
 
 
@@ -151,6 +178,25 @@ def test_the_pod_reads_sources_other_than_secrets(source):
     variables = pods.server_container(workload["spec"]["template"])["env"]
     names = {item["name"] for item in variables if item.get("valueFrom") == source}
     assert names == {"ENCRYPTION_KEY", "DB_CONNECTION_STRING", "GEOLITE_DB_URL"}
+
+
+def test_a_cache_may_have_its_own_claim():
+    children = offline.children(stored({**V3, "persistence": {"cache": {"enabled": True}}}), (), "", None).children
+
+    assert "main-cache" in [item["metadata"]["name"] for item in children]
+    assert {"name": "cache", "persistentVolumeClaim": {"claimName": "main-cache"}} in children[-1]["spec"]["template"][
+        "spec"
+    ]["volumes"]
+
+
+def test_the_route_serves_the_previous_address_too():
+    spec = {**V3, "previousAppUrl": "https://old.example.org", "route": {"enabled": True}}
+    assert rendered("HTTPRoute", spec)["spec"]["hostnames"] == ["id.example.org", "old.example.org"]
+
+
+@pytest.mark.parametrize("path", ["builtInAPI", "francis", "podDisruptionBudget", "ui.assets.favicon.url"])
+def test_an_unsupported_field_is_refused_with_its_reason(path):
+    assert "Moorage" in ADMISSION.why_unsupported(f"spec.{path}")
 
 
 def test_a_volume_size_may_be_a_number():
@@ -201,9 +247,25 @@ def test_a_route_template_may_be_a_route_spec():
         ({**NEW, "outboundAllowedHosts": {"scim": ["private", "10.0.0.0/33"]}}, "spec.outboundAllowedHosts.scim"),
         ({**NEW, "outboundAllowedHosts": {"scim": ["*"]}}, "spec.outboundAllowedHosts.scim"),
         ({**NEW, "outboundAllowedHosts": {"scim": []}}, "spec.outboundAllowedHosts.scim"),
-        ({"outboundAllowedHosts": {"scim": ["none"]}}, "spec.outboundAllowedHosts"),
+        ({"outboundAllowedHosts": {"scim": ["none"]}}, "spec.outboundAllowedHosts.scim"),
         ({"emailNotifications": {"verificationMode": "required"}}, "spec.emailNotifications.verificationMode"),
         ({"emailNotifications": {"loginNotificationMode": "always"}}, "spec.emailNotifications.loginNotificationMode"),
+        ({"deviceLoginEnabled": False}, "spec.deviceLoginEnabled"),
+        ({"image": "pocket-id:v2", "webauthn": {"attestation": "l1"}}, "spec.webauthn[attestation]"),
+        ({"image": "pocket-id:v3.5.0", "previousAppUrl": "https://old.example.org"}, "spec.previousAppUrl"),
+        ({**V3, "previousAppUrl": "https://id.example.org"}, "spec.previousAppUrl"),
+        ({**V3, "webauthn": {"attestation": "required"}}, "spec.webauthn[attestation]"),
+        ({**V3, "emailNotifications": {"loginCodes": "optIn"}}, "spec.smtp"),
+        ({**V3, **env(SMTP_HOST="mail")}, "spec.smtp"),
+        (
+            {**VERIFIED, **V3, **MAIL, "userManagement": {"emailsVerified": True}},
+            "spec.emailNotifications.verificationMode",
+        ),
+        ({**V3, "ui": {"sessionDuration": 525601}}, "spec.ui.sessionDuration"),
+        ({"uiConfigDisabled": True, "ui": {"configDisabled": False}}, "spec.uiConfigDisabled"),
+        ({"localIPv6Ranges": {"a": "b"}}, "spec.localIPv6Ranges"),
+        ({"replicas": 2}, "spec.replicas"),
+        ({"updateStrategy": "RollingUpdate"}, "spec.updateStrategy"),
         ({"serviceTemplate": {"ports": 80}}, "spec.serviceTemplate"),
         (env(LOG_JSON="yes"), "spec.env[0].value"),
         (env(TLS_CERT="pem"), "spec.env"),
@@ -223,6 +285,8 @@ def test_a_setting_that_cannot_work_is_rejected(spec, path):
         {"ui": {"appName": "x" * 31, "configDisabled": False}},
         {"ui": {"appName": "x" * 31}, **env(APP_NAME="Short")},
         {"ui": {"appName": "$" * 30}},
+        {"replicas": 1, "updateStrategy": "Recreate"},
+        {**V3, "uiConfigDisabled": False, "emailNotifications": {"loginCodes": "optIn"}},
         {"appUrl": "https://id.example.org/", "trustedProxies": ""},
         {"tls": {"secretRef": {"name": "tls"}}, **env(TLS_CERT="pem", TLS_KEY="pem")},
         env(TRUST_PROXY="$(POD_IP)", LOG_JSON="1"),

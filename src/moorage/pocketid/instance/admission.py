@@ -12,7 +12,7 @@ from moorage.core.meta import JsonObject
 from moorage.core.quantity import parse_quantity
 from moorage.pocketid.tenancy.selection import external_address
 from moorage.pocketid.types.instance import DOWNGRADE, KIND, PocketIDInstance, Spec
-from moorage.pocketid.types.instance_deployment import EncryptionKey, Sensitive
+from moorage.pocketid.types.instance_deployment import Assets, EncryptionKey, Sensitive
 from moorage.pocketid.types.references import LEAVE
 from moorage.pocketid.validation import Check, admission, boolean_annotations
 from moorage.schema.fielderror import FieldError, invalid, required
@@ -26,6 +26,16 @@ _SHARED: Final = frozenset(
 )
 """Fields that an external instance uses, or that a default fills in."""
 _INLINE_WARNING: Final = "is visible to anyone who can read the resource; use a Secret (valueFrom)"
+_UNSUPPORTED: Final = {
+    "spec.builtInAPI": "Moorage does not manage the built-in API; remove the field, and use the admin page",
+    "spec.francis": "Moorage runs one pod, with the embedded runtime; remove the field, or use spec.external",
+    "spec.podDisruptionBudget": "it serves several replicas, and Moorage runs one pod; remove the field",
+    **{
+        f"spec.ui.assets.{Assets.alias_of(name)}.url": "Moorage uploads no images; use filePath, or the admin page"
+        for name in Assets.model_fields
+    },
+}
+"""Fields of pocket-id-operator that the CRD lacks, with the reason and the fix."""
 
 
 def addresses(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
@@ -155,4 +165,4 @@ CHECKS: Final[tuple[Check[PocketIDInstance], ...]] = (
     boolean_annotations(LEAVE, DOWNGRADE),
     siblings,
 )
-ADMISSION: Final = admission(KIND, CHECKS, conflict_keys)
+ADMISSION: Final = admission(KIND, CHECKS, conflict_keys, _UNSUPPORTED)

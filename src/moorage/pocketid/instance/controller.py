@@ -33,7 +33,7 @@ from .report import report
 from .state import InstanceState, Plan
 from .workload.children import ENCRYPTION_KEY
 from .workload.claims import PRUNING, retain_all
-from .workload.observe import OPTIONAL_TYPES, claim, generated_secrets, referenced_secrets
+from .workload.observe import OPTIONAL_TYPES, claim_names, generated_secrets, referenced_secrets
 
 BY_SECRET: Final = "pocketid-instance-by-secret"  # noqa: S105 - the name of an index
 BY_CLAIM: Final = "pocketid-instance-by-claim"
@@ -51,7 +51,7 @@ def _secrets_of(instance: JsonObject) -> Iterable[str]:
 
 def _claim_of(instance: JsonObject) -> Iterable[str]:
     if instance["spec"].get("external") is None:
-        yield f"{instance['metadata']['namespace']}/{claim(KIND.parse(instance))}"
+        yield from (f"{instance['metadata']['namespace']}/{name}" for name in claim_names(KIND.parse(instance)))
 
 
 def _report_with_metrics(state: InstanceState, outcome: Outcome) -> Report:

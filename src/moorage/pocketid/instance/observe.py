@@ -35,7 +35,7 @@ from moorage.runtime.projection import rolled_out
 
 from .dependents import dependents_of, keys_for, namespaces_of_dependents
 from .state import Dependents, FailureKind, InstanceState, ProbeFailure, ProbeResult
-from .workload.observe import children, missing_right
+from .workload.observe import children, missing_right, with_inventory
 from .workload.pods import tls_secret_name
 from .workload.render import address
 
@@ -62,7 +62,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> InstanceState | None:
     fault, probe = await _observe_server(ctx, obj) if runs else ("", None)
     responds = isinstance(probe, Version)
 
-    return InstanceState(
+    state = InstanceState(
         instance,
         instance_info(obj).url if deployed is None else address(instance, serves_tls=bool(tls_secret)),
         fault,
@@ -80,6 +80,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> InstanceState | None:
         tls_secret=tls_secret,
         missing_right=denial,
     )
+    return await with_inventory(ctx, obj, state) if responds else state
 
 
 async def _has_users(ctx: ReconcileContext, obj: JsonObject) -> bool | None:

@@ -22,7 +22,7 @@ from .workload.decide import route_awaits_first_user
 from .workload.holds import held_change_of
 from .workload.render import route_name
 from .workload.takeover import inherited_settings
-from .workload.upgrades import default_is_held_back
+from .workload.upgrades import kept_image_note
 
 REASONS: Final = {
     READY: (
@@ -119,8 +119,7 @@ def _deployed(state: InstanceState, deployed: WorkloadState, outcome: Outcome, s
     if isinstance(outcome, Done):
         assert isinstance(state.probe, Version)
         message = f"Pocket-ID {state.probe.text} runs at {state.url}{_size_warning(state)}"
-        if default_is_held_back(state, deployed):
-            message += f"; to upgrade, back up the data and set spec.image to {deployed.image}"
+        message += kept_image_note(state, deployed)
         events = (*deployed.events, *_upgraded(state, state.probe), Event("Normal", "ServerDeployed", message))
 
         # The instance stays Ready, or its dependents would stop applying changes, including removals of access.

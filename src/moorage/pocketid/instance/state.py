@@ -8,12 +8,13 @@ from typing import Literal
 
 from moorage.core.meta import JsonObject, controlled_by, is_terminating
 from moorage.core.secret import SecretText
+from moorage.pocketid.rest.models import Api, Client, Group, User
 from moorage.pocketid.rest.version import Version
 from moorage.pocketid.types.instance import PocketIDInstance
 from moorage.runtime.children import Ensure, Refusal, Remove
 from moorage.runtime.spec import Event
 
-Step = Literal["EncryptionKey", "APIKey", "Settings", "Volume", "Service", "Workload", "Route"]
+Step = Literal["EncryptionKey", "APIKey", "Settings", "Volume", "Cache", "Service", "Workload", "Route"]
 """The parts of a deployed server, in creation order."""
 
 
@@ -94,6 +95,7 @@ class WorkloadState:
         namespace_terminating: whether the namespace is terminating.
         controlled_claims: volume claims that garbage collection would delete with the instance.
         missing_inputs: an error message for each Secret or ConfigMap without which a new pod could not start.
+        image_id: the image that the kubelet pulled for a moving tag.
     """
 
     image: str
@@ -106,6 +108,7 @@ class WorkloadState:
     events: tuple[Event, ...] = ()
     missing_inputs: tuple[str, ...] = ()
     controlled_claims: tuple[JsonObject, ...] = field(default=(), repr=False)
+    image_id: str = ""
 
     def child(self, kind: str, name: str) -> JsonObject | None:
         return self.live.get((kind, name))
@@ -144,6 +147,16 @@ class KeySecrets:
 
 
 @dataclass(frozen=True, slots=True)
+class Inventory:
+    """The objects on a server. A list that could not be read is None."""
+
+    apis: tuple[Api, ...] | None = None
+    clients: tuple[Client, ...] | None = None
+    groups: tuple[Group, ...] | None = None
+    users: tuple[User, ...] | None = None
+
+
+@dataclass(frozen=True, slots=True)
 class InstanceState:
     """State of one reconcile.
 
@@ -155,6 +168,7 @@ class InstanceState:
         has_users: whether a deployed server has a user, or None if that is unknown.
         tls_secret: the Secret whose certificate the deployed workload serves.
         missing_right: why the operator cannot read the children of a deployed server.
+        inventory: read only while an upgrade to version 3 is pending.
     """
 
     instance: PocketIDInstance
@@ -173,6 +187,7 @@ class InstanceState:
     has_users: bool | None = None
     tls_secret: str | None = None
     missing_right: str = ""
+    inventory: Inventory = field(default=Inventory(), repr=False)
 
     @property
     def server_is_gone(self) -> bool:

@@ -15,7 +15,7 @@ from moorage.schema.status import (
 )
 
 from . import instance_deployment as deployed
-from .instance_deployment import Env
+from .instance_deployment import V3, V3_6, Env
 from .references import (
     AGE_COLUMN,
     ALLOWED_NAMESPACE,
@@ -45,7 +45,7 @@ KEY_SUFFIX: Final = "-static-api-key"
 KEY_TOKEN: Final = "token"  # noqa: S105 - name of a data key
 PORT: Final = 1411
 SETTINGS_BLOCKS: Final = ("smtp", "email_notifications", "ldap", "user_management", "webauthn", "cimd_url_allowlist")
-"""Spec fields that the server reads only while its admin page settings are disabled."""
+"""Spec fields that version 2 reads only while its admin page settings are disabled."""
 _URL: Final = r"^https?://"
 
 
@@ -133,6 +133,16 @@ class Spec(Model):
     internal_app_url: Annotated[str | None, Env("INTERNAL_APP_URL")] = field(
         None, doc="Address that applications use for tokens and keys.", pattern=_URL, max_length=2048
     )
+    previous_app_url: Annotated[str | None, Env("PREVIOUS_APP_URL", since=V3_6)] = field(
+        None,
+        doc="The former appUrl, whose passkeys keep working during a move to another domain. Needs Pocket-ID 3.6.",
+        pattern=r"^https://[^/:]+/?$",
+        max_length=2048,
+    )
+    replicas: int | None = field(None, doc="Number of pods. Only 1 is supported.", format="int32")
+    update_strategy: Literal["Recreate", "RollingUpdate"] | None = field(
+        None, doc="How the pod is replaced. Only Recreate is supported."
+    )
     deployment_type: Literal["Deployment", "StatefulSet"] = field(
         "Deployment",
         doc="Workload of a deployed server. Immutable.",
@@ -141,8 +151,8 @@ class Spec(Model):
     image: str | None = field(
         None,
         doc=(
-            "Image of the server. Default:"
-            " the operator's POCKET_ID_IMAGE, which never upgrades a running server to a newer minor version."
+            "Image of the server, with a tag that names its version. Default: the operator's POCKET_ID_IMAGE, which"
+            " starts only on empty storage and never upgrades a server to a newer minor version."
         ),
         min_length=1,
         max_length=512,
@@ -199,11 +209,29 @@ class Spec(Model):
     logging: deployed.Logging | None = field(None, doc="Logging settings.")
     tracing: deployed.Tracing | None = field(None, doc="Traces.")
     ui: deployed.Ui | None = field(None, doc="User interface settings.")
+    ui_config_disabled: bool | None = field(
+        None, doc="The name that pocket-id-operator 1.x uses for ui.configDisabled."
+    )
+    allow_insecure_callback_urls: Annotated[bool | None, Env("ALLOW_INSECURE_CALLBACK_URLS")] = field(
+        None, doc="Allows plain HTTP callbacks outside loopback. Default: false on Pocket-ID 3, and true on 2."
+    )
+    device_login_enabled: Annotated[bool | None, Env("DEVICE_LOGIN_ENABLED", since=V3)] = field(
+        None, doc="Whether users may sign in with another device; default: true. Needs Pocket-ID 3."
+    )
+    enabled_features: Annotated[tuple[str, ...] | None, Env("ENABLED_FEATURES", since=V3)] = field(
+        None, doc="Features that the admin page shows. Needs Pocket-ID 3.", max_items=64, list_type="atomic"
+    )
+    audit_log_stream: deployed.AuditLogStream | None = field(None, doc="Forwards the audit log. Needs Pocket-ID 3.")
+    trusted_platform: Annotated[str | None, Env("TRUSTED_PLATFORM")] = field(
+        None, doc="Header with the client's address, such as CF-Connecting-IP. Any sender is trusted.", max_length=256
+    )
     user_management: deployed.UserManagement | None = field(None, doc="Account and sign-up settings.")
-    webauthn: dict[str, str | bool] | None = field(
+    webauthn: dict[str, str | bool | tuple[str, ...]] | None = field(
         None,
         doc="Passkey settings: userVerification (required or preferred), allowSyncedPasskeys (a boolean) and"
-        " authenticatorAttachment (any, platform or cross-platform). Each key sets the variable WEBAUTHN_<KEY>.",
+        " authenticatorAttachment (any, platform or cross-platform). Pocket-ID 3 adds attestation (none,"
+        " verified, l1, l2 or l3), allowedFrameAncestors (a list of origins), fidoMdsUrl and fidoCmdsUrl."
+        " Any other key sets the variable WEBAUTHN_<KEY>.",
         max_properties=32,
     )
     outbound_allowed_hosts: deployed.OutboundAllowedHosts | None = field(
@@ -221,8 +249,13 @@ class Spec(Model):
         False, doc="Disables the check for new versions."
     )
     rate_limiting_disabled: Annotated[bool, Env("DISABLE_RATE_LIMITING")] = field(False, doc="Disables rate limiting.")
-    local_ipv6_ranges: Annotated[str | None, Env("LOCAL_IPV6_RANGES")] = field(
-        None, alias="localIPv6Ranges", doc="IPv6 networks that count as local, separated by commas.", max_length=1024
+    local_ipv6_ranges: Annotated[
+        str | tuple[str, ...] | None, Env("LOCAL_IPV6_RANGES", ","), deployed.STRING_OR_LIST
+    ] = field(
+        None,
+        alias="localIPv6Ranges",
+        doc="IPv6 networks that count as local: a list, or a string with commas.",
+        max_length=1024,
     )
     trusted_proxies: Annotated[str | deployed.TrustedProxies | None, Env("TRUST_PROXY"), deployed.STRING_OR_OBJECT] = (
         field(
@@ -246,8 +279,19 @@ class Spec(Model):
         return any(getattr(self, name) is not None for name in ("ui", *SETTINGS_BLOCKS))
 
     @property
+    def stated_config_disabled(self) -> bool | None:
+        """Whether the spec disables the admin page's settings, under either name. None if it does not say."""
+        if self.ui is not None and "config_disabled" in self.ui.model_fields_set:
+            return self.ui.config_disabled
+        return self.ui_config_disabled
+
+    @property
     def volume(self) -> deployed.Persistence:
         return self.persistence or deployed.Persistence()
+
+    @property
+    def cache(self) -> deployed.Cache:
+        return self.volume.cache or deployed.Cache()
 
 
 class Status(Model):
@@ -270,7 +314,8 @@ class Status(Model):
     inherited_settings: tuple[str, ...] | None = field(
         None,
         doc="Behavior kept from pocket-id-operator. AdminPage: settings come from the admin page until the spec"
-        " declares any. LDAPSoftDelete: users who leave the directory are disabled,"
+        " declares any. AdminPageDefaults: it supplies those that the spec omits, until uiConfigDisabled is set."
+        " LDAPSoftDelete: users who leave the directory are disabled,"
         " unless spec.env sets LDAP_SOFT_DELETE_USERS. PrivateProxies: proxies in private networks are trusted"
         " while the route is enabled and trustedProxies is unset. AllAddresses:"
         " the server also listens on localhost. runAsUser=N, runAsGroup=N, fsGroup=N:"

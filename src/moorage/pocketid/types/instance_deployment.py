@@ -8,26 +8,41 @@ from pydantic import BeforeValidator
 from moorage.schema.model import Model, field
 from moorage.schema.rule import Rule
 
-from .references import SecretName
+from .references import Claim, SecretName
 from .value_sources import ValueSource
 
 
 @dataclass(frozen=True, slots=True)
 class Env:
-    """Maps the annotated field to an environment variable. A list becomes JSON, unless it has a `separator`."""
+    """Maps the annotated field to an environment variable. A list becomes JSON, unless it has a `separator`.
+
+    `since` is the first version that reads the variable, if some supported version does not.
+    """
 
     name: str
     separator: str = ""
+    since: tuple[int, ...] = ()
 
 
-def _string_or_object(value: Any) -> Any:
-    if not isinstance(value, str | dict | Model | None):
-        raise ValueError("must be a quoted string or an object")
-    return value
+V2_19: Final = (2, 19)
+V3: Final = (3, 0)
+V3_1: Final = (3, 1)
+V3_6: Final = (3, 6)
 
 
-STRING_OR_OBJECT: Final = BeforeValidator(_string_or_object)
-"""Reports one error for any other type, instead of one for each alternative."""
+def _string_or(noun: str, *others: type) -> BeforeValidator:
+    """Build a validator that reports one error for any other type, instead of one for each alternative."""
+
+    def checked(value: Any) -> Any:
+        if value is not None and not isinstance(value, (str, *others)):
+            raise ValueError(f"must be a quoted string or {noun}")
+        return value
+
+    return BeforeValidator(checked)
+
+
+STRING_OR_OBJECT: Final = _string_or("an object", dict, Model)
+STRING_OR_LIST: Final = _string_or("a list", list, tuple)
 
 
 class Sensitive(Model):
@@ -60,8 +75,8 @@ class EncryptionKey(Model):
     )
 
 
-class Persistence(Model):
-    """The volume with the server's data."""
+class Volume(Model):
+    """A volume of the server."""
 
     enabled: bool = field(True, doc="Whether data outlives the pod.")
     existing_claim: str | None = field(
@@ -74,6 +89,21 @@ class Persistence(Model):
     )
     path: str = field("/app/data", doc="Where the volume is mounted.", min_length=1, max_length=1024)
     sub_path: str | None = field(None, doc="Folder of the volume that is mounted.", max_length=1024)
+
+
+class Cache(Volume):
+    """The volume with files that the server can download or generate again."""
+
+    enabled: bool = field(False, doc="Whether the cache outlives the pod.")
+    path: Annotated[str, Env("CACHE_PATH", since=V3)] = field(
+        "/app/cache", doc="Where the volume is mounted.", min_length=1, max_length=1024
+    )
+
+
+class Persistence(Volume):
+    """The volume with the server's data."""
+
+    cache: Cache | None = field(None, doc="Cache volume; an emptyDir by default. Needs Pocket-ID 3.")
     extra_volume_mounts: tuple[dict[str, Any], ...] | None = field(
         None, doc="Additional mounts, as in a container.", max_items=64, list_type="atomic"
     )
@@ -167,7 +197,7 @@ class EmailNotifications(Model):
     )
     login_notification_mode: Annotated[
         Literal["disabled", "always", "ipAndUserAgent", "browserRecognition"] | None,
-        Env("EMAIL_LOGIN_NOTIFICATION_MODE"),
+        Env("EMAIL_LOGIN_NOTIFICATION_MODE", since=V2_19),
     ] = field(None, doc="Which logins are reported. It takes priority over loginNotification. Needs Pocket-ID 2.19.")
     one_time_access_as_admin: Annotated[bool, Env("EMAIL_ONE_TIME_ACCESS_AS_ADMIN_ENABLED")] = field(
         False, doc="A login code that an administrator sends."
@@ -181,8 +211,16 @@ class EmailNotifications(Model):
     verification: Annotated[bool, Env("EMAIL_VERIFICATION_ENABLED")] = field(
         False, doc="Verification of the email address."
     )
-    verification_mode: Annotated[Literal["disabled", "optional", "required"] | None, Env("EMAIL_VERIFICATION")] = field(
+    verification_mode: Annotated[
+        Literal["disabled", "optional", "required"] | None, Env("EMAIL_VERIFICATION", since=V2_19)
+    ] = field(
         None, doc="Whether users must verify their address. It takes priority over verification. Needs Pocket-ID 2.19."
+    )
+    login_codes: Annotated[Literal["disabled", "enabled", "optIn"] | None, Env("EMAIL_LOGIN_CODES", since=V3)] = field(
+        None, doc="Login codes by email. It takes priority over oneTimeAccessAsUnauthenticated. Needs Pocket-ID 3."
+    )
+    login_codes_for_admins: Annotated[bool | None, Env("EMAIL_LOGIN_CODES_FOR_ADMINS", since=V3)] = field(
+        None, doc="Whether administrators get such codes too; default: false. Needs Pocket-ID 3."
     )
 
 
@@ -193,23 +231,26 @@ def _hosts(feature: str, default: str) -> Any:
 class OutboundAllowedHosts(Model):
     """Addresses that the server may connect to besides public ones."""
 
-    client_logo: Annotated[tuple[str, ...] | None, Env("OUTBOUND_ALLOWED_HOSTS_CLIENT_LOGO", ",")] = _hosts(
+    client_logo: Annotated[tuple[str, ...] | None, Env("OUTBOUND_ALLOWED_HOSTS_CLIENT_LOGO", ",", V2_19)] = _hosts(
         "the logos of clients", "none"
     )
-    client_metadata: Annotated[tuple[str, ...] | None, Env("OUTBOUND_ALLOWED_HOSTS_CLIENT_METADATA", ",")] = _hosts(
-        "client metadata documents", "none"
+    client_metadata: Annotated[tuple[str, ...] | None, Env("OUTBOUND_ALLOWED_HOSTS_CLIENT_METADATA", ",", V2_19)] = (
+        _hosts("client metadata documents", "none")
     )
-    ldap_picture: Annotated[tuple[str, ...] | None, Env("OUTBOUND_ALLOWED_HOSTS_LDAP_PICTURE", ",")] = _hosts(
+    ldap_picture: Annotated[tuple[str, ...] | None, Env("OUTBOUND_ALLOWED_HOSTS_LDAP_PICTURE", ",", V2_19)] = _hosts(
         "profile pictures that the directory gives as URLs", "none"
     )
-    scim: Annotated[tuple[str, ...] | None, Env("OUTBOUND_ALLOWED_HOSTS_SCIM", ",")] = _hosts(
+    scim: Annotated[tuple[str, ...] | None, Env("OUTBOUND_ALLOWED_HOSTS_SCIM", ",", V2_19)] = _hosts(
         "SCIM endpoints", "private and loopback"
     )
-    backchannel_logout: Annotated[tuple[str, ...] | None, Env("OUTBOUND_ALLOWED_HOSTS_BACKCHANNEL_LOGOUT", ",")] = (
-        _hosts("back-channel logout URLs", "private and loopback")
+    backchannel_logout: Annotated[
+        tuple[str, ...] | None, Env("OUTBOUND_ALLOWED_HOSTS_BACKCHANNEL_LOGOUT", ",", V2_19)
+    ] = _hosts("back-channel logout URLs", "private and loopback")
+    federated_jwks: Annotated[tuple[str, ...] | None, Env("OUTBOUND_ALLOWED_HOSTS_FEDERATED_JWKS", ",", V2_19)] = (
+        _hosts("the keys of federated identities", "private and loopback")
     )
-    federated_jwks: Annotated[tuple[str, ...] | None, Env("OUTBOUND_ALLOWED_HOSTS_FEDERATED_JWKS", ",")] = _hosts(
-        "the keys of federated identities", "private and loopback"
+    application_image: Annotated[tuple[str, ...] | None, Env("OUTBOUND_ALLOWED_HOSTS_APPLICATION_IMAGE", ",", V3_1)] = (
+        _hosts("images given as URLs on the admin page, since Pocket-ID 3.1", "none")
     )
 
 
@@ -236,6 +277,9 @@ class LdapAttributes(Model):
     )
     user_profile_picture: Annotated[str | None, Env("LDAP_ATTRIBUTE_USER_PROFILE_PICTURE")] = field(
         None, doc="Picture.", max_length=256
+    )
+    user_language: Annotated[str | None, Env("LDAP_ATTRIBUTE_USER_LANGUAGE", since=V3)] = field(
+        None, doc="Language. Needs Pocket-ID 3.", max_length=256
     )
     group_member: Annotated[str | None, Env("LDAP_ATTRIBUTE_GROUP_MEMBER")] = field(
         None, doc="Members of a group.", max_length=256
@@ -273,6 +317,9 @@ class Ldap(Model):
     soft_delete_users: Annotated[bool, Env("LDAP_SOFT_DELETE_USERS")] = field(
         True, doc="Whether users that left the directory are disabled rather than deleted."
     )
+    allow_profile_picture_override: Annotated[bool | None, Env("LDAP_ALLOW_PROFILE_PICTURE_OVERRIDE", since=V3)] = (
+        field(None, doc="Whether users may replace their picture. Needs Pocket-ID 3.")
+    )
     attributes: LdapAttributes | None = field(None, doc="Attributes of the directory.")
     attribute_mapping: LdapAttributes | None = field(
         None, doc="The name that pocket-id-operator uses for attributes. It takes priority where both set a value."
@@ -309,17 +356,62 @@ class TrustedProxies(Model):
     cidrs: tuple[str, ...] | None = field(None, doc="Trusted addresses and networks; default: all.", max_items=1024)
 
 
+class AuditLogStream(Model):
+    """A collector of the audit log, such as a SIEM."""
+
+    url: Annotated[Sensitive, Env("AUDIT_LOG_STREAM_URL", since=V3)] = field(doc="Address of the collector.")
+    key: Annotated[Sensitive | None, Env("AUDIT_LOG_STREAM_KEY")] = field(None, doc="Credential for the collector.")
+    auth_header: Annotated[str | None, Env("AUDIT_LOG_STREAM_AUTH_HEADER")] = field(
+        None, doc="Header that carries the key; default: Authorization.", max_length=256
+    )
+    format: Annotated[Literal["ndjson", "json"] | None, Env("AUDIT_LOG_STREAM_FORMAT")] = field(
+        None, doc="Format of a batch; default: ndjson."
+    )
+
+
+class Asset(Model):
+    """A file in the server's container, for example from persistence.extraVolumeMounts."""
+
+    file_path: str = field(doc="Absolute path of the file.", pattern="^/.", max_length=1024)
+
+
+class Assets(Model):
+    """Files that replace the server's images and font."""
+
+    logo_light: Annotated[Asset | None, Env("LOGO_LIGHT_PATH", since=V3_1)] = field(None, doc="Logo in light mode.")
+    logo_dark: Annotated[Asset | None, Env("LOGO_DARK_PATH", since=V3_1)] = field(None, doc="Logo in dark mode.")
+    email_logo: Annotated[Asset | None, Env("EMAIL_LOGO_PATH", since=V3_1)] = field(None, doc="Logo in emails.")
+    square_logo: Annotated[Asset | None, Env("SQUARE_LOGO_PATH", since=V3_6)] = field(None, doc="Icon, since 3.6.")
+    favicon: Annotated[Asset | None, Env("FAVICON_PATH", since=V3_1)] = field(None, doc="Icon in browser tabs.")
+    font: Annotated[Asset | None, Env("FONT_PATH", since=V3_1)] = field(None, doc="Font of titles.")
+    background_image: Annotated[Asset | None, Env("BACKGROUND_IMAGE_PATH", since=V3_1)] = field(None, doc="Background.")
+    default_profile_picture: Annotated[Asset | None, Env("DEFAULT_PROFILE_PICTURE_PATH", since=V3_1)] = field(
+        None, doc="Picture of users who have none."
+    )
+
+
 class Ui(Model):
     """User interface settings."""
 
     app_name: Annotated[str | None, Env("APP_NAME")] = field(
         None, doc="Name of the application, up to 30 characters.", max_length=50
     )
-    accent_color: Annotated[str | None, Env("ACCENT_COLOR")] = field(None, doc="Colour of buttons.", max_length=64)
+    accent_color: Annotated[str | None, Env("ACCENT_COLOR")] = field(
+        None, doc="Colour of buttons. appearance takes priority.", max_length=64
+    )
+    appearance: Annotated[dict[str, Any] | None, Env("APPEARANCE", since=V3)] = field(
+        None, doc="Layout and colours, such as layout and primary. Needs Pocket-ID 3."
+    )
+    assets: Assets | None = field(None, doc="Images and font. Needs Pocket-ID 3.1.")
+    icon_library_url: Annotated[str | None, Env("ICON_LIBRARY_URL", since=(2, 18))] = field(
+        None, doc="Icons that the admin page offers, or disabled. Needs Pocket-ID 2.18.", max_length=2048
+    )
     home_page_url: Annotated[str | None, Env("HOME_PAGE_URL")] = field(
         None, doc="Where users land after a login.", max_length=2048
     )
-    disable_animations: Annotated[bool, Env("DISABLE_ANIMATIONS")] = field(False, doc="Disables animations.")
+    disable_animations: Annotated[bool, Env("DISABLE_ANIMATIONS")] = field(
+        False, doc="Disables animations in Pocket-ID 2."
+    )
     session_duration: Annotated[int | None, Env("SESSION_DURATION")] = field(
         None, doc="Session length in minutes. userManagement.sessionDuration takes priority.", minimum=1, format="int64"
     )
@@ -334,22 +426,24 @@ class UserManagement(Model):
     """Account and sign-up settings."""
 
     emails_verified: Annotated[bool, Env("EMAILS_VERIFIED")] = field(
-        False, doc="Whether email addresses count as verified."
+        False, doc="Whether email addresses count as verified; default: false.", default_in_schema=False
     )
     require_user_email: Annotated[bool, Env("REQUIRE_USER_EMAIL")] = field(
-        True, doc="Whether every user needs an email address."
+        True, doc="Whether every user needs an email address; default: true.", default_in_schema=False
     )
     allow_own_account_edit: Annotated[bool, Env("ALLOW_OWN_ACCOUNT_EDIT")] = field(
         True, doc="Whether users may change their own data; default: true.", default_in_schema=False
     )
     allow_user_signups: Annotated[Literal["disabled", "withToken", "open"], Env("ALLOW_USER_SIGNUPS")] = field(
-        "disabled", doc="Who may sign up."
+        "disabled", doc="Who may sign up; default: disabled.", default_in_schema=False
     )
     session_duration: Annotated[int | None, Env("SESSION_DURATION")] = field(
-        None, doc="Minutes that a session lasts.", minimum=1, maximum=43200, format="int64"
+        None, doc="Minutes that a session lasts; default: 60.", minimum=1, maximum=43200, format="int64"
     )
-    signup_default_custom_claims: Annotated[str | None, Env("SIGNUP_DEFAULT_CUSTOM_CLAIMS")] = field(
-        None, doc="Claims given to new users, as a JSON array of objects with key and value.", max_length=65536
+    signup_default_custom_claims: Annotated[
+        str | tuple[Claim, ...] | None, Env("SIGNUP_DEFAULT_CUSTOM_CLAIMS"), STRING_OR_LIST
+    ] = field(
+        None, doc="Claims given to new users: a list of key and value, or a string with it as JSON.", max_length=65536
     )
     signup_default_user_group_ids: Annotated[tuple[str, ...] | None, Env("SIGNUP_DEFAULT_USER_GROUP_IDS")] = field(
         None, doc="IDs of the groups that new users join.", max_items=256, list_type="atomic"
@@ -361,6 +455,9 @@ class Geoip(Model):
 
     maxmind_license_key: Annotated[Sensitive | None, Env("MAXMIND_LICENSE_KEY")] = field(
         None, doc="MaxMind license key."
+    )
+    cloudflare_location_headers: Annotated[bool | None, Env("CLOUDFLARE_LOCATION_HEADERS", since=(2, 17))] = field(
+        None, doc="Trusts Cloudflare's location headers instead of a database. Needs Pocket-ID 2.17."
     )
     db_path: Annotated[str | None, Env("GEOLITE_DB_PATH")] = field(None, doc="File of the database.", max_length=1024)
     db_url: Annotated[str | Sensitive | None, Env("GEOLITE_DB_URL"), STRING_OR_OBJECT] = field(

@@ -163,7 +163,7 @@ def _annotation_schema(annotation: Any) -> JsonObject:
 
     origin = get_origin(annotation)
     args = get_args(annotation)
-    if origin is typing.Union and str in args and all(item in (str, bool) or _is_model(item) for item in args):
+    if origin is typing.Union and str in args and all(map(_is_alternative, args)):
         return _alternatives_schema(args)
     if origin is typing.Literal:
         return {"type": "string", "enum": list(args)}
@@ -177,6 +177,10 @@ def _annotation_schema(annotation: Any) -> JsonObject:
 
 def _is_model(annotation: Any) -> bool:
     return isinstance(annotation, type) and issubclass(annotation, Model)
+
+
+def _is_alternative(annotation: Any) -> bool:
+    return annotation in (str, bool) or _is_model(annotation) or get_origin(annotation) is tuple
 
 
 def _alternatives_schema(members: Sequence[Any]) -> JsonObject:

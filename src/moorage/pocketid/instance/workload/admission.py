@@ -11,9 +11,8 @@ from moorage.core import names
 from moorage.core.invisible import has_invisible
 from moorage.core.meta import JsonObject, value_at
 from moorage.core.quantity import parse_quantity
-from moorage.pocketid.rest.version import tag_of
 from moorage.pocketid.types.instance import SETTINGS_BLOCKS, PocketIDInstance, Spec
-from moorage.pocketid.types.instance_deployment import Persistence, Sensitive, TrustedProxies
+from moorage.pocketid.types.instance_deployment import Persistence, Sensitive, TrustedProxies, Volume
 from moorage.pocketid.validation import duplicates
 from moorage.schema.crd.generate import schema_of
 from moorage.schema.fielderror import FieldError, forbidden, invalid, not_supported, required
@@ -24,36 +23,39 @@ from moorage.schema.structural import Structural, check
 from . import ldap, merging
 from .children import selector
 from .edits import hold_warnings, host_edits
-from .environment import RESERVED_VARIABLES, passkey_variable
-from .pods import CONTAINER, desired_env
+from .environment import RESERVED_VARIABLES, VERSION_3_PASSKEY_SETTINGS, passkey_variable
+from .images import is_moving, is_newer, is_version_2, series_of_image, with_image
+from .pods import CONTAINER, desired_env, written_image
 from .security import root_warnings
-from .server_settings import startup_errors, too_new_for, unsupported_image
+from .server_settings import skips_verification, startup_errors, too_new_for, unsupported_image
 
 _MODES: Final = ("ReadOnlyMany", "ReadWriteMany", "ReadWriteOnce", "ReadWriteOncePod")
-_PASSKEY_SETTINGS: Final = ("allowSyncedPasskeys", "authenticatorAttachment", "userVerification")
+_PASSKEY_SETTINGS: Final = (
+    "allowSyncedPasskeys",
+    "authenticatorAttachment",
+    "userVerification",
+    *VERSION_3_PASSKEY_SETTINGS,
+)
 _SETTING: Final = re.compile(r"[A-Za-z][A-Za-z0-9_]*")
 _VARIABLE: Final = re.compile(r"[ -<>-~]+")
 
 
 def children(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
-    spec = instance.spec
-    if spec.external is not None:
+    if instance.spec.external is not None:
         return
 
-    if problem := unsupported_image(spec.image or ""):
-        yield problem
-    if spec.image and _follows_every_release(spec.image):
-        yield (
-            "spec.image: the tag follows every release, so a restart can migrate the data irreversibly to an"
-            " unsupported major version; name a version, such as v2.19.3"
-        )
+    instance = with_image(instance, written_image(instance.spec))
+    spec = instance.spec
 
-    yield from too_new_for(spec.image or "", spec)
+    yield from _image(spec.image or "")
+    yield from too_new_for(spec)
     yield from _labels(spec)
     yield from _variables(spec)
     yield from _passkeys(spec)
-    yield from _email_verification(instance)
-    yield from _volume(spec.volume)
+    if is_version_2(spec.image):  # version 3 does not start with these mistakes
+        yield from _email_verification(instance)
+    yield from _volume("spec.persistence", spec.volume)
+    yield from _volume("spec.persistence.cache", spec.cache)
     yield from _data_without_volume(instance)
     yield from _templates(instance)
     yield from _ignored_settings(spec)
@@ -66,12 +68,16 @@ def children(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
     yield from _changed(instance, review)
 
 
-def _follows_every_release(image: str) -> bool:
-    """Whether the image's tag moves with every release.
-
-    An image without a tag is `latest`, and a digest pins any tag.
-    """
-    return "@" not in image and tag_of(image).partition("-")[0] in ("", "latest", "next")
+def _image(image: str) -> Iterator[str]:
+    series = series_of_image(image)
+    if problem := unsupported_image(image):
+        yield problem
+    elif is_moving(image):
+        yield "spec.image: the tag follows every release, so Moorage pins the one that runs; name one, such as v3.6.0"
+    elif "@" in image and not series:
+        yield "spec.image: a digest names no version, so a change of it waits; add the tag, as in :v3.6.0@sha256:..."
+    elif is_newer(series, (2,)) and "-distroless" in image.rpartition(":")[2]:
+        yield "spec.image: Pocket-ID 3 publishes no -distroless tags; use the plain tag, which is distroless"
 
 
 def _labels(spec: Spec) -> Iterator[Finding]:
@@ -117,23 +123,23 @@ def _passkeys(spec: Spec) -> Iterator[Finding]:
             yield invalid(f"spec.webauthn[{key}]", value, "must not contain control characters")
 
 
-def _volume(desired: Persistence) -> Iterator[Finding]:
+def _volume(path: str, desired: Volume) -> Iterator[Finding]:
     if not desired.path.startswith("/") or ":" in desired.path:
-        yield invalid("spec.persistence.path", desired.path, "must be an absolute path without ':'")
+        yield invalid(f"{path}.path", desired.path, "must be an absolute path without ':'")
 
     below = desired.sub_path or ""
     if below.startswith("/") or ".." in below.split("/"):
-        yield invalid("spec.persistence.subPath", below, "must be a relative path without '..'")
+        yield invalid(f"{path}.subPath", below, "must be a relative path without '..'")
 
     if not desired.access_modes:
-        yield required("spec.persistence.accessModes", "a volume needs at least one")
+        yield required(f"{path}.accessModes", "a volume needs at least one")
     for index, mode in enumerate(desired.access_modes):
         if mode not in _MODES:
-            yield not_supported(f"spec.persistence.accessModes[{index}]", mode, _MODES)
+            yield not_supported(f"{path}.accessModes[{index}]", mode, _MODES)
 
     if desired.existing_claim is not None:
         yield from (
-            invalid("spec.persistence.existingClaim", desired.existing_claim, reason)
+            invalid(f"{path}.existingClaim", desired.existing_claim, reason)
             for reason in names.dns1123_subdomain(desired.existing_claim)
         )
         given = {
@@ -142,7 +148,7 @@ def _volume(desired: Persistence) -> Iterator[Finding]:
         }
         for name, is_given in given.items():
             if is_given:
-                yield f"spec.persistence.{name}: has no effect when existingClaim is set"
+                yield f"{path}.{name}: has no effect when existingClaim is set"
 
 
 def _data_without_volume(instance: PocketIDInstance) -> Iterator[Finding]:
@@ -164,8 +170,7 @@ def _email_verification(instance: PocketIDInstance) -> Iterator[Finding]:
             " spec.smtp, or use optional"
         )
 
-    skips_verification = env.get("EMAILS_VERIFIED") == "true" or env.get("REQUIRE_USER_EMAIL") == "false"
-    if env.get("EMAIL_VERIFICATION") == "required" and skips_verification:
+    if env.get("EMAIL_VERIFICATION") == "required" and skips_verification(env):
         yield (
             "spec.emailNotifications.verificationMode: required contradicts addresses that are optional or count as"
             " verified, and Pocket-ID may refuse it; in spec.userManagement, set requireUserEmail: true and"
@@ -211,7 +216,9 @@ def _items_at(template: JsonObject | None, *path: str) -> Iterator[tuple[str, An
 
 
 def _ignored_settings(spec: Spec) -> Iterator[Finding]:
-    if spec.ui is not None and not spec.ui.config_disabled:
+    if spec.ui_config_disabled not in (None, spec.stated_config_disabled):
+        yield forbidden("spec.uiConfigDisabled", "contradicts ui.configDisabled, which is the same setting; remove one")
+    if spec.stated_config_disabled is False and is_version_2(spec.image):
         for name in SETTINGS_BLOCKS:
             if getattr(spec, name) is not None:
                 yield f"spec.{Spec.model_fields[name].alias}: the server reads it only while ui.configDisabled is true"
@@ -249,7 +256,9 @@ def _changed(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
     except ValidationError:
         return  # this update repairs an unparseable stored object
     spec = instance.spec
-    old = instance.model_copy(update={"spec": before})
+    old = with_image(instance.model_copy(update={"spec": before}), written_image(before))
+    if is_version_2(old.spec.image) and series_of_image(spec.image)[:1] == (3,):
+        yield "spec.image: version 3 migrates the data irreversibly, so the change is held back until it is forced"
     yield from hold_warnings(old, instance)
     yield from map(str, host_edits(old, instance))
     yield from _volume_changed(spec.volume, before.volume)

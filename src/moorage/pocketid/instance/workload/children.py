@@ -8,11 +8,16 @@ from typing import Final
 from moorage.core.meta import JsonObject, Ref, ResourceType, controller_of, owner_reference, owners_of
 from moorage.kube.resources import DEPLOYMENTS, PVCS, SECRETS, SERVICES, STATEFUL_SETS
 from moorage.pocketid.types.instance import KIND, PocketIDInstance
-from moorage.pocketid.types.references import MANAGED_BY, OPERATOR
+from moorage.pocketid.types.references import GROUP, MANAGED_BY, OPERATOR
 
 ENCRYPTION_KEY: Final = "-held-encryption-key"
 SETTINGS: Final = "-settings"
 DATA: Final = "-data"
+CACHE: Final = "-cache"
+LAST_IMAGE: Final = f"{GROUP}/last-image"
+"""Annotation of the data claim: the image that was last chosen for it."""
+LAST_INSTANCE: Final = f"{GROUP}/last-instance"
+"""Annotation of the data claim: the UID of the instance that chose that image."""
 NAME_LABEL: Final = {"app.kubernetes.io/name": "pocket-id"}
 HTTP_ROUTES: Final = ResourceType("gateway.networking.k8s.io", "v1", "HTTPRoute", "httproutes")
 KINDS: Final = {rt.kind: rt for rt in (SECRETS, PVCS, SERVICES, DEPLOYMENTS, STATEFUL_SETS, HTTP_ROUTES)}

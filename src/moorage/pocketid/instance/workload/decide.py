@@ -26,7 +26,7 @@ from moorage.runtime.ownership import name_conflict_advice
 from moorage.runtime.projection import rolled_out
 
 from . import pods, render
-from .children import DATA, ENCRYPTION_KEY, KINDS, SETTINGS, is_being_collected, is_retained_by, name_of
+from .children import CACHE, DATA, ENCRYPTION_KEY, KINDS, SETTINGS, is_being_collected, is_retained_by, name_of
 from .environment import CERTIFICATE, PRIVATE_KEY, Reference, env_secret_refs, references, secrets
 from .holds import held_change_of
 from .merging import TemplateError
@@ -35,11 +35,12 @@ from .takeover import (
     data_stays_mounted,
     inherited_settings_are_recorded,
     is_takeover,
-    ldap_entries_survive,
+    lost_ldap_identifiers,
     runs_with_external_key,
+    runtime_is_embedded,
     with_live_selector,
 )
-from .upgrades import default_does_not_upgrade, image_does_not_downgrade, image_is_supported, image_to_run
+from .upgrades import as_it_will_run, image_does_not_downgrade, image_is_chosen, image_is_supported, image_to_run
 
 MIN_KEY_LENGTH: Final = 16
 MISSING_INPUT_POLL: Final = 60.0
@@ -61,12 +62,17 @@ def edits_are_safe(state: InstanceState, deployed: WorkloadState) -> Decision:
     return Waiting(CHANGE_HELD_BACK, held.message, after=state.resync) if held else None
 
 
-def server_would_start(state: InstanceState, _deployed: WorkloadState) -> Decision:
+def ldap_entries_survive(state: InstanceState, deployed: WorkloadState) -> Decision:
+    lost = lost_ldap_identifiers(state, deployed, as_it_will_run(state, deployed))
+    return Stalled("LDAPIdentifierMissing", "; ".join(lost)) if lost else None
+
+
+def server_would_start(state: InstanceState, deployed: WorkloadState) -> Decision:
     """Stall if the server would reject its settings at startup.
 
     The old pod stops before the new one starts, so a setting that the server rejects means an outage.
     """
-    errors = "; ".join(error.message for error in startup_errors(state.instance))
+    errors = "; ".join(error.message for error in startup_errors(as_it_will_run(state, deployed)))
     return Stalled("InvalidSettings", errors) if errors else None
 
 
@@ -189,33 +195,46 @@ def ensure_settings(state: InstanceState, deployed: WorkloadState) -> Decision:
 
 
 def _secrets(state: InstanceState, deployed: WorkloadState) -> dict[str, str]:
-    return secrets(state.instance.spec, lambda secret, key: text_of(deployed.sources.get(secret), key))
+    return secrets(as_it_will_run(state, deployed).spec, lambda secret, key: text_of(deployed.sources.get(secret), key))
 
 
 def ensure_volume(state: InstanceState, deployed: WorkloadState) -> Decision:
+    desired = render.volume_claim(state.instance, DATA, image_to_run(state, deployed))
+    return _ensure_claim(state, deployed, "Volume", desired)
+
+
+def ensure_cache(state: InstanceState, deployed: WorkloadState) -> Decision:
+    instance = as_it_will_run(state, deployed)
+    if not instance.spec.cache.enabled:
+        return None
+    return _ensure_claim(state, deployed, "Cache", render.volume_claim(instance, CACHE))
+
+
+def _ensure_claim(state: InstanceState, deployed: WorkloadState, step: Step, desired: JsonObject | None) -> Decision:
     """Create or grow the claim, or check that `existingClaim` exists. Claims are never deleted here."""
-    desired = render.volume_claim(state.instance)
-    claim = state.instance.spec.volume.existing_claim
+    spec = state.instance.spec
+    path, volume = ("spec.persistence", spec.volume) if step == "Volume" else ("spec.persistence.cache", spec.cache)
+    claim = volume.existing_claim
 
     if desired is None:
-        if not state.instance.spec.volume.enabled or claim is None:
+        if not volume.enabled or claim is None:
             return None
         if deployed.child("PersistentVolumeClaim", claim) is not None:
             return None
-        message = f'spec.persistence.existingClaim: PersistentVolumeClaim "{claim}" does not exist; create it'
+        message = f'{path}.existingClaim: PersistentVolumeClaim "{claim}" does not exist; create it'
         return Waiting("VolumeClaimNotFound", message, after=MISSING_INPUT_POLL)
 
     live = deployed.child("PersistentVolumeClaim", desired["metadata"]["name"])
     if live is not None:
         if fault := _not_ours(state, live):
             return fault
-        if fixed := next(_immutable_changes(desired, live), ""):
+        if fixed := next(_immutable_changes(path, desired, live), ""):
             return Stalled("VolumeFixed", fixed)
 
-    return _ensure_once(deployed, "Volume", lambda: desired)
+    return _ensure_once(deployed, step, lambda: desired)
 
 
-def _immutable_changes(desired: JsonObject, live: JsonObject) -> Iterator[str]:
+def _immutable_changes(path: str, desired: JsonObject, live: JsonObject) -> Iterator[str]:
     name = live["metadata"]["name"]
     want = desired["spec"]
     have = live["spec"]
@@ -224,13 +243,13 @@ def _immutable_changes(desired: JsonObject, live: JsonObject) -> Iterator[str]:
         " claim and set existingClaim"
     )
     if "storageClassName" in want and have.get("storageClassName") != want["storageClassName"]:
-        yield f"spec.persistence.storageClass: the volume is of class {have.get('storageClassName')!r}; {way}"
+        yield f"{path}.storageClass: the volume is of class {have.get('storageClassName')!r}; {way}"
     if sorted(have.get("accessModes") or ()) != sorted(want["accessModes"]):
-        yield f"spec.persistence.accessModes: the volume has {', '.join(have.get('accessModes') or ())}; {way}"
+        yield f"{path}.accessModes: the volume has {', '.join(have.get('accessModes') or ())}; {way}"
     size = want["resources"]["requests"]["storage"]
     present = ((have.get("resources") or {}).get("requests") or {}).get("storage", "0")
     if parse_quantity(size) < parse_quantity(present):
-        yield f"spec.persistence.size: a volume of {present} cannot shrink to {size}; {way}"
+        yield f"{path}.size: a volume of {present} cannot shrink to {size}; {way}"
 
 
 def ensure_service(state: InstanceState, deployed: WorkloadState) -> Decision:
@@ -239,7 +258,9 @@ def ensure_service(state: InstanceState, deployed: WorkloadState) -> Decision:
 
 def ensure_workload(state: InstanceState, deployed: WorkloadState) -> Decision:
     def manifest() -> JsonObject:
-        workload = render.workload(state.instance, image_to_run(state, deployed), _keys(state, deployed))
+        workload = render.workload(
+            as_it_will_run(state, deployed), image_to_run(state, deployed), _keys(state, deployed)
+        )
         return with_live_selector(state, deployed, workload)
 
     return _ensure_once(deployed, "Workload", manifest)
@@ -355,6 +376,10 @@ STARTUP_RULES: Final[tuple[Rule, ...]] = (
     stop_if_refused,
     inherited_settings_are_recorded,
     data_stays_mounted,
+    runtime_is_embedded,
+    image_is_chosen,
+    image_is_supported,
+    image_does_not_downgrade,
     ldap_entries_survive,
     edits_are_safe,
     server_would_start,
@@ -363,10 +388,8 @@ STARTUP_RULES: Final[tuple[Rule, ...]] = (
     referenced_secrets_exist,
     ensure_settings,
     ensure_volume,
+    ensure_cache,
     ensure_service,
-    default_does_not_upgrade,
-    image_is_supported,
-    image_does_not_downgrade,
     ensure_workload,
     workload_runs,
     server_was_probed,

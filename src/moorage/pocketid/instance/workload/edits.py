@@ -14,9 +14,11 @@ from moorage.pocketid.types.value_sources import secret_of
 
 from . import ldap, pods
 from .children import SETTINGS, name_of
-from .environment import CERTIFICATE_FILE, secrets, variables
+from .environment import CERTIFICATE_FILE, secrets, uses_admin_page, variables
+from .images import is_version_2
 from .merging import TemplateError
-from .storage import DATABASE, ReadSource, Storage, storage_of
+from .storage import ReadSource, Storage, storage_of
+from .version_3 import DATABASE
 
 _FILES_STAY: Final = "uploaded logos and pictures do not move, so copy them first"
 _DATA_STAYS: Final = "the data does not move, so the server may start without its users and clients"
@@ -42,6 +44,8 @@ _PROTECTIONS: Final = {
     "LDAP_USER_GROUP_SEARCH_FILTER": _Protection("ldap.userGroupSearchFilter", "(objectClass=groupOfNames)"),
     "WEBAUTHN_ALLOW_SYNCED_PASSKEYS": _Protection("webauthn.allowSyncedPasskeys", "true"),
     "WEBAUTHN_AUTHENTICATOR_ATTACHMENT": _Protection("webauthn.authenticatorAttachment", "any"),
+    "WEBAUTHN_ATTESTATION": _Protection("webauthn.attestation", "none"),
+    "DEVICE_LOGIN_ENABLED": _Protection("deviceLoginEnabled", "true"),
     "ALLOW_OWN_ACCOUNT_EDIT": _Protection("userManagement.allowOwnAccountEdit", "true"),
     "UI_CONFIG_DISABLED": _Protection("ui.configDisabled", "true"),  # the admin page may have any restriction
     "EMAIL_VERIFICATION": _Protection(
@@ -53,6 +57,15 @@ _PROTECTIONS: Final = {
     "OUTBOUND_ALLOWED_HOSTS_BACKCHANNEL_LOGOUT": _Protection("outboundAllowedHosts.backchannelLogout", _PRIVATE),
     "OUTBOUND_ALLOWED_HOSTS_FEDERATED_JWKS": _Protection("outboundAllowedHosts.federatedJwks", _PRIVATE),
 }
+
+
+def _protections(instance: PocketIDInstance) -> dict[str, _Protection]:
+    """Add the protections whose default depends on the version."""
+    if is_version_2(instance.spec.image):
+        return _PROTECTIONS | {"ALLOW_INSECURE_CALLBACK_URLS": _Protection("allowInsecureCallbackUrls", "true")}
+
+    day = _Protection("userManagement.sessionDuration", "1440", lambda text: 0 < _number(text) < 1440)
+    return _PROTECTIONS | {"SESSION_DURATION": day} if uses_admin_page(instance) else _PROTECTIONS
 
 
 def _number(text: str) -> int:
@@ -77,15 +90,15 @@ def identity_edits(old: Mapping[str, str], instance: PocketIDInstance) -> list[E
 
 def lost_restrictions(old: Mapping[str, str], instance: PocketIDInstance) -> Iterator[Edit]:
     """Yield the restrictions of the previous environment that would end only because their line is missing."""
-    new = pods.desired_env(instance)
+    new = pods.desired_env(instance, implied=False)
     if not new:
         return
 
-    for name, protection in _PROTECTIONS.items():
+    for name, protection in _protections(instance).items():
         before = old.get(name, protection.default)
         if before == protection.default or not protection.is_stricter(before) or _is_stated(instance, name, new):
             continue
-        if name.startswith("LDAP_") and not ldap.is_synced(new):
+        if name.startswith("LDAP_") and not ldap.is_synced(pods.desired_env(instance)):
             continue  # the server imports nobody
         effect = f"the line may have been lost; to use the default, declare {protection.line}"
         yield Edit(f"spec.{protection.path}", before, "", effect)
@@ -117,7 +130,7 @@ def _is_stated(instance: PocketIDInstance, name: str, env: Mapping[str, str]) ->
         return "allow_own_account_edit" in spec.user_management.model_fields_set
     if name == "UI_CONFIG_DISABLED":
         was_inherited = "AdminPage" in (instance.status.inherited_settings or ())  # any declared setting replaces it
-        return was_inherited or (spec.ui is not None and "config_disabled" in spec.ui.model_fields_set)
+        return was_inherited or spec.stated_config_disabled is not None
     return True
 
 
@@ -164,8 +177,8 @@ def storage_edits(old: Storage | None, new: Storage | None, instance: PocketIDIn
 def hold_warnings(old: PocketIDInstance, new: PocketIDInstance) -> Iterator[str]:
     """Warn about an edit by comparing manifests. Only the controller can read the address in a Secret."""
     env = pods.desired_env(old)
-    before = _storage_in_manifest(old)
-    after = _storage_in_manifest(new)
+    before = storage_in_manifest(old)
+    after = storage_in_manifest(new)
     edits = [
         *identity_edits(env, new),
         *lost_restrictions(env, new),
@@ -180,7 +193,7 @@ def hold_warnings(old: PocketIDInstance, new: PocketIDInstance) -> Iterator[str]
         yield from held_warnings(edits, new.metadata.annotations)
 
 
-def _storage_in_manifest(instance: PocketIDInstance) -> Storage | None:
+def storage_in_manifest(instance: PocketIDInstance) -> Storage | None:
     """Each Secret stands for a PostgreSQL server of its own."""
     settings = secrets(instance.spec, lambda name, key: f"postgres://{name}/{key}")
     return declared_storage(instance, settings, lambda _source: "")
@@ -192,7 +205,8 @@ def database_secret(instance: PocketIDInstance) -> SecretKey | None:
 
 def host_edits(old: PocketIDInstance, new: PocketIDInstance) -> Iterator[Edit]:
     before, after = (_host(pods.desired_env(item, partial=True).get("APP_URL")) for item in (old, new))
-    if before and after and before != after:
+    keeps_passkeys = before == _host(new.spec.previous_app_url)
+    if before and after and before != after and not keeps_passkeys:
         effect = "passkeys are bound to the host name, so users cannot log in until they register new ones"
         yield Edit(_path(new, "APP_URL"), before, after, effect)
 

@@ -9,11 +9,13 @@ from typing import Any, Final
 from moorage.core.expansion import literal
 from moorage.core.meta import JsonObject
 from moorage.pocketid.types.instance import KEY_SUFFIX, KEY_TOKEN, PORT, PocketIDInstance, Spec
-from moorage.pocketid.types.instance_deployment import Env, Sensitive, TrustedProxies, Ui
+from moorage.pocketid.types.instance_deployment import V3, Asset, Env, Sensitive, TrustedProxies, UserManagement
 from moorage.pocketid.types.value_sources import read_by_pod, secret_of
 from moorage.schema.model import Model
 
 from .children import ENCRYPTION_KEY, SETTINGS, name_of
+from .images import Series, is_version_2
+from .version_3 import DATABASE, TRUE, sqlite_folder
 
 TLS_FOLDER: Final = "/etc/pocket-id/tls"
 CERTIFICATE: Final = "tls.crt"
@@ -28,6 +30,12 @@ ALL_ADDRESSES: Final = "0.0.0.0"  # noqa: S104 - inside the pod
 """Go listens on IPv6 too for this host. It includes localhost, to which `kubectl port-forward` connects."""
 _PRIVATE_NETWORKS: Final = "10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,100.64.0.0/10,127.0.0.1/32,::1/128,fd00::/8"
 _CAMEL_BOUNDARY: Final = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
+VERSION_3_PASSKEY_SETTINGS: Final = {
+    "attestation": "WEBAUTHN_ATTESTATION",
+    "allowedFrameAncestors": "ALLOWED_FRAME_ANCESTORS",
+    "fidoMdsUrl": "FIDO_MDS_URL",
+    "fidoCmdsUrl": "FIDO_CMDS_URL",
+}
 
 type Value = "str | Sensitive"
 
@@ -37,6 +45,7 @@ class Variable:
     name: str
     path: str
     value: Value
+    since: Series = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,25 +76,27 @@ def _annotated_variables(path: str, node: Model) -> Iterator[Variable]:
         mark = next((item for item in info.metadata if isinstance(item, Env)), None)
         if value is None:
             continue
-        if mark is not None and mark.separator:
-            yield Variable(mark.name, below, mark.separator.join(value))
-        elif mark is not None:
-            yield Variable(mark.name, below, value if isinstance(value, Sensitive) else text_of(value))
+        if mark is not None:
+            text = value if isinstance(value, Sensitive) else text_of(value, mark.separator)
+            yield Variable(mark.name, below, text, mark.since)
         elif isinstance(value, Model):
             yield from _annotated_variables(below, value)
 
 
-def text_of(value: Any) -> str:
+def text_of(value: Any, separator: str = "") -> str:
     if isinstance(value, TrustedProxies):
         return ",".join(value.cidrs) if value.enabled and value.cidrs else text_of(value.enabled)
     if isinstance(value, bool):
         return "true" if value else "false"
-    return json.dumps(list(value)) if isinstance(value, tuple) else str(value)
+    if isinstance(value, Asset):
+        return value.file_path
+    if isinstance(value, tuple) and separator:
+        return separator.join(value)
+    return json.dumps(value, default=Model.to_wire) if isinstance(value, tuple | dict) else str(value)
 
 
 def _settings(spec: Spec) -> Iterator[Variable]:
-    if spec.ui is None:
-        yield Variable("UI_CONFIG_DISABLED", "spec.ui.configDisabled", text_of(Ui().config_disabled))
+    yield Variable("UI_CONFIG_DISABLED", "spec.ui.configDisabled", text_of(spec.stated_config_disabled is not False))
     if spec.s3 is not None and spec.file_backend is None:
         yield Variable("FILE_BACKEND", "spec.fileBackend", "s3")
 
@@ -118,12 +129,14 @@ def _telemetry(spec: Spec) -> Iterator[Variable]:
 
 def passkey_variable(key: str) -> str:
     """The environment variable of a passkey setting, such as WEBAUTHN_USER_VERIFICATION for `userVerification`."""
-    return f"WEBAUTHN_{_CAMEL_BOUNDARY.sub('_', key).upper()}"
+    return VERSION_3_PASSKEY_SETTINGS.get(key) or f"WEBAUTHN_{_CAMEL_BOUNDARY.sub('_', key).upper()}"
 
 
 def _passkeys(spec: Spec) -> Iterator[Variable]:
     for key, value in (spec.webauthn or {}).items():
-        yield Variable(passkey_variable(key), f"spec.webauthn[{key}]", text_of(value))
+        name = passkey_variable(key)
+        since = V3 if name in VERSION_3_PASSKEY_SETTINGS.values() else ()
+        yield Variable(name, f"spec.webauthn[{key}]", text_of(value, ","), since)
 
 
 def _paths(spec: Spec) -> Iterator[Variable]:
@@ -131,9 +144,13 @@ def _paths(spec: Spec) -> Iterator[Variable]:
     if path != DATA:
         yield Variable("UPLOAD_PATH", "spec.persistence.path", f"{path}/uploads")
         if spec.database_url is None:
-            yield Variable("DB_CONNECTION_STRING", "spec.persistence.path", f"{path}/pocket-id.db")
-        if spec.geoip is None or spec.geoip.db_path is None:
-            yield Variable("GEOLITE_DB_PATH", "spec.persistence.path", f"{path}/GeoLite2-City.mmdb")
+            yield Variable(DATABASE, "spec.persistence.path", f"{path}/pocket-id.db")
+
+    # Version 3 would move the file to the cache, where one that was placed by hand is lost with the pod.
+    would_move = not is_version_2(spec.image) and not spec.cache.enabled
+    if (path != DATA or would_move) and (spec.geoip is None or spec.geoip.db_path is None):
+        yield Variable("GEOLITE_DB_PATH", "spec.persistence.path", f"{path}/GeoLite2-City.mmdb")
+
     # The server refuses to start with both the files and the inline pair.
     if spec.tls is not None and not any(item.get("name") == "TLS_CERT" for item in spec.env or ()):
         yield Variable("TLS_CERT_FILE", "spec.tls", CERTIFICATE_FILE)
@@ -163,6 +180,8 @@ def secrets(spec: Spec, read: Callable[[str, str], str]) -> dict[str, str]:
         if isinstance(item.value, Sensitive):
             ref = secret_of(item.value.value_from)
             found[item.name] = read(ref.name, ref.key) if ref else item.value.value or ""
+    if DATABASE in found and not is_version_2(spec.image):
+        found[DATABASE] = sqlite_folder(found[DATABASE])
     return {name: value for name, value in found.items() if value}
 
 
@@ -187,7 +206,10 @@ def env(instance: PocketIDInstance, secret: Collection[str], *, key_is_stored: b
         found.append({"name": "ENCRYPTION_KEY", "valueFrom": spec.encryption_key.value_from.to_wire()})
     if spec.metrics is not None and spec.metrics.enabled:
         found.append({"name": "OTEL_EXPORTER_PROMETHEUS_HOST", "value": ALL_ADDRESSES})
+    omitted = set(_left_to_admin_page(instance))
     for item in variables(spec):
+        if item.name in omitted:
+            continue
         if isinstance(item.value, str):
             found.append({"name": item.name, "value": literal(item.value)})
         elif source := read_by_pod(item.value.value_from):
@@ -203,9 +225,31 @@ def listen_variables(spec: Spec) -> list[str]:
     return [name for name in ("HOST", "OTEL_EXPORTER_PROMETHEUS_HOST") if name not in declared]
 
 
+def uses_admin_page(instance: PocketIDInstance) -> bool:
+    """Whether the settings of the admin page are in effect, because the spec says so or a takeover kept them."""
+    spec = instance.spec
+    inherited = instance.status.inherited_settings or ()
+    declared = [item.get("value") for item in spec.env or () if item.get("name") == "UI_CONFIG_DISABLED"]
+    if declared:
+        return declared[0] not in TRUE
+    if spec.stated_config_disabled is not None:
+        return not spec.stated_config_disabled
+    return "AdminPageDefaults" in inherited or ("AdminPage" in inherited and not spec.declares_settings)
+
+
+def _left_to_admin_page(instance: PocketIDInstance) -> Iterator[str]:
+    """Name the account settings that the spec omits. On version 3, their defaults would override the admin page."""
+    users = instance.spec.user_management
+    if users is None or is_version_2(instance.spec.image) or not uses_admin_page(instance):
+        return
+    for name, info in UserManagement.model_fields.items():
+        if name not in users.model_fields_set and info.default is not None:
+            yield from (mark.name for mark in info.metadata if isinstance(mark, Env))
+
+
 def _inherited(instance: PocketIDInstance) -> Iterator[JsonObject]:
     inherited = instance.status.inherited_settings or ()
-    if "AdminPage" in inherited and not instance.spec.declares_settings:
+    if uses_admin_page(instance):
         yield {"name": "UI_CONFIG_DISABLED", "value": "false"}
     if "LDAPSoftDelete" in inherited:
         yield {"name": "LDAP_SOFT_DELETE_USERS", "value": "true"}

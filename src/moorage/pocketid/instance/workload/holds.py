@@ -2,12 +2,13 @@
 
 from collections.abc import Iterator
 
-from moorage.core.edits import Edit, HeldChange, held_edits, is_forced, joined_revision, revision_of
+from moorage.core.edits import Edit, HeldChange, combined, held_edits, is_forced, joined_revision, revision_of
 from moorage.core.meta import JsonObject, text_at
 from moorage.pocketid.instance.state import InstanceState, WorkloadState
 from moorage.pocketid.lifecycle.client_factory import data_text
 
 from . import pods
+from .crossing import held_crossing
 from .edits import (
     database_secret,
     declared_storage,
@@ -18,11 +19,40 @@ from .edits import (
     storage_edits,
 )
 from .environment import secrets
-from .storage import DATABASE, storage_of
+from .storage import Storage, storage_of
 from .takeover import is_takeover, own_workload
+from .upgrades import as_it_will_run, crosses_to_version_3, hides_its_version, previous_image
+from .version_3 import DATABASE
 
 
 def held_change_of(state: InstanceState, deployed: WorkloadState) -> HeldChange | None:
+    """Join the objections to the image and to the other edits. One rollout applies both, so both must be forced."""
+    image = _held_image(state, deployed)
+    edits = _held_edits(state, deployed)
+    is_image_forced = image is None or is_forced(state.instance.metadata.annotations, image.revision)
+    return None if is_image_forced and edits is None else combined([image, edits])
+
+
+def _held_image(state: InstanceState, deployed: WorkloadState) -> HeldChange | None:
+    if crosses_to_version_3(state, deployed):
+        storages = filter(None, _storages(state, deployed))
+        return held_crossing(as_it_will_run(state, deployed), state.inventory, storages)
+    if not hides_its_version(state, deployed):
+        return None
+
+    # A digest can always be given a tag. A local image may have no other name.
+    can_force = "@" not in deployed.image
+    edit = Edit("spec.image", previous_image(state, deployed), deployed.image, "")
+    message = (
+        f"spec.image: {deployed.image} names no version, so it could migrate the data irreversibly. Use a tag such as"
+        " v2.19.3, which may precede a digest"
+    )
+    if can_force:
+        message += ". Force it only if it has the major version that last used the data"
+    return HeldChange("UnsafeEdit", revision_of([edit]) if can_force else "", message, (edit.path,))
+
+
+def _held_edits(state: InstanceState, deployed: WorkloadState) -> HeldChange | None:
     """The revision names each edit, because a rollout applies a new database before the rest."""
     edits = list(_unsafe_edits(state, deployed))
     annotations = state.instance.metadata.annotations
@@ -40,7 +70,7 @@ def _has_never_responded(state: InstanceState) -> bool:
 
 
 def _unsafe_edits(state: InstanceState, deployed: WorkloadState) -> Iterator[Edit]:
-    instance = state.instance
+    instance = as_it_will_run(state, deployed)
     live = own_workload(state, deployed)
     if live is None:
         return
@@ -50,6 +80,17 @@ def _unsafe_edits(state: InstanceState, deployed: WorkloadState) -> Iterator[Edi
     if _has_never_responded(state) or is_takeover(state, deployed):
         return  # a server that never responded has nothing to lose, and a takeover has its own rules
 
+    yield from lost_restrictions(pods.server_env(template), instance)
+    yield from lost_tls(pods.server_env(template), instance)
+    running, declared = _storages(state, deployed)
+    yield from storage_edits(running, declared, instance)
+
+
+def _storages(state: InstanceState, deployed: WorkloadState) -> tuple[Storage | None, Storage | None]:
+    """Return the running and the declared storage. Each is None if it is unknown."""
+    instance = as_it_will_run(state, deployed)
+    live = own_workload(state, deployed)
+
     def read_secret(name: str, key: str) -> str:
         secret = deployed.sources.get(name) or deployed.child("Secret", name)
         return data_text(secret, key) if secret else ""
@@ -58,11 +99,8 @@ def _unsafe_edits(state: InstanceState, deployed: WorkloadState) -> Iterator[Edi
         value = read_secret(text_at(source, "secretKeyRef", "name"), text_at(source, "secretKeyRef", "key"))
         return value or (None if source == settings_source(instance) else "")
 
-    yield from lost_restrictions(pods.server_env(template), instance)
-    yield from lost_tls(pods.server_env(template), instance)
-
     settings = secrets(instance.spec, read_secret)
     ref = database_secret(instance)
     awaits_secret = ref is not None and not ref.optional and DATABASE not in settings
-    if not awaits_secret:
-        yield from storage_edits(storage_of(template, read), declared_storage(instance, settings, read), instance)
+    running = storage_of(live["spec"]["template"], read) if live else None
+    return running, None if awaits_secret else declared_storage(instance, settings, read)

@@ -7,6 +7,8 @@ treats everything it imported earlier as removed from the directory.
 from collections.abc import Mapping
 from typing import Final
 
+from .version_3 import reads_settings
+
 USER_ID: Final = "LDAP_ATTRIBUTE_USER_UNIQUE_IDENTIFIER"
 GROUP_ID: Final = "LDAP_ATTRIBUTE_GROUP_UNIQUE_IDENTIFIER"
 ADVICE: Final = {
@@ -20,7 +22,7 @@ ADVICE: Final = {
 
 def is_synced(env: Mapping[str, str]) -> bool:
     """Whether a server with this environment takes its LDAP settings from it."""
-    return env.get("LDAP_ENABLED") == "true" and env.get("UI_CONFIG_DISABLED") == "true"
+    return env.get("LDAP_ENABLED") == "true" and reads_settings(env)
 
 
 def missing_identifiers(env: Mapping[str, str]) -> list[str]:

@@ -3,15 +3,17 @@
 StatefulSets and HTTPRoutes are fetched by name instead of watched, because the API server may not serve them.
 """
 
-from collections.abc import Iterator
+from collections.abc import Awaitable, Iterator
+from dataclasses import replace
 from typing import Final
 
-from moorage.core.meta import JsonObject, Key, ResourceType
+from moorage.core.meta import JsonObject, Key, ResourceType, status_of
 from moorage.core.remote_errors import redact
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import CONFIG_MAPS, DEPLOYMENTS, PODS, PVCS, SECRETS, SERVICES, STATEFUL_SETS
-from moorage.pocketid.instance.state import WorkloadState
-from moorage.pocketid.lifecycle.client_factory import data_text
+from moorage.pocketid.instance.state import InstanceState, Inventory, WorkloadState
+from moorage.pocketid.lifecycle.client_factory import ClientUnavailable, build_client, data_text
+from moorage.pocketid.rest.errors import PocketIDError
 from moorage.pocketid.settings import settings
 from moorage.pocketid.types.instance import KEY_SUFFIX, PocketIDInstance
 from moorage.pocketid.types.named_objects import named_objects
@@ -21,10 +23,13 @@ from moorage.runtime.failures.pod_failures import SERVING
 from moorage.runtime.failures.workload_failures import workload_failures
 from moorage.runtime.projection import rolled_out
 
-from .children import DATA, ENCRYPTION_KEY, HTTP_ROUTES, KINDS, SETTINGS, name_of, selector
+from . import pods
+from .children import CACHE, DATA, ENCRYPTION_KEY, HTTP_ROUTES, KINDS, SETTINGS, name_of, selector
 from .claims import controlled_claims
 from .environment import env_secret_refs, references
+from .images import is_moving
 from .render import route_name
+from .upgrades import crosses_to_version_3
 
 OPTIONAL_TYPES: Final = (DEPLOYMENTS, SERVICES, PVCS)
 """An operator that serves only external instances may lack the rights to these."""
@@ -50,15 +55,57 @@ async def children(ctx: ReconcileContext, instance: PocketIDInstance) -> Workloa
     sources = {name: secret for name, secret in read.items() if secret is not None}
     workload = live.get((instance.spec.deployment_type, instance.metadata.name))
     failure = await _pod_failure(ctx, instance, workload) if workload and not rolled_out(workload) else ""
-    image = instance.spec.image or settings().image
+    image = pods.written_image(instance.spec) or settings().image
     claims = controlled_claims(ctx, namespace, instance.metadata.uid)
     missing = await missing_pod_inputs(ctx, instance) if workload else ()
-    return WorkloadState(image, live, sources, failure, missing_inputs=missing, controlled_claims=claims)
+    image_id = await _image_id(ctx, instance, workload) if workload else ""
+    return WorkloadState(
+        image, live, sources, failure, missing_inputs=missing, controlled_claims=claims, image_id=image_id
+    )
+
+
+async def _image_id(ctx: ReconcileContext, instance: PocketIDInstance, workload: JsonObject) -> str:
+    """Find out what a moving tag stands for in the running pod. Any other tag needs no request."""
+    container = pods.server_container(workload["spec"]["template"])
+    if not is_moving(container.get("image", "")):
+        return ""
+    statuses = (item for pod in await _pods(ctx, instance) for item in status_of(pod).get("containerStatuses") or ())
+    return next((item.get("imageID", "") for item in statuses if item["name"] == container["name"]), "")
+
+
+async def _pods(ctx: ReconcileContext, instance: PocketIDInstance) -> list[JsonObject]:
+    chosen = ",".join(f"{name}={value}" for name, value in selector(instance.metadata.name).items())
+    return list((await ctx.client.list(PODS, instance.metadata.namespace, labels=chosen)).items)
+
+
+async def with_inventory(ctx: ReconcileContext, obj: JsonObject, state: InstanceState) -> InstanceState:
+    """Read the objects that a pending upgrade to version 3 could break."""
+    if state.deployed is None or not crosses_to_version_3(state, state.deployed):
+        return state
+
+    client = build_client(ctx, obj)
+    if isinstance(client, ClientUnavailable):
+        return state
+
+    inventory = Inventory(
+        apis=await _or_none(client.list_apis()),
+        clients=await _or_none(client.list_oidc_clients()),
+        groups=await _or_none(client.list_user_groups()),
+        users=await _or_none(client.list_users(with_groups=False)),
+    )
+    return replace(state, inventory=inventory)
+
+
+async def _or_none[T](listing: Awaitable[T]) -> T | None:
+    try:
+        return await listing
+    except PocketIDError:
+        return None
 
 
 def _names(instance: PocketIDInstance) -> Iterator[tuple[ResourceType, str]]:
     yield from ((SECRETS, name) for name in generated_secrets(instance))
-    yield PVCS, claim(instance)
+    yield from ((PVCS, name) for name in claim_names(instance))
     yield SERVICES, instance.metadata.name
     yield KINDS[instance.spec.deployment_type], instance.metadata.name
     desired = {route_name(instance), instance.status.route_name} - {None}
@@ -69,8 +116,9 @@ def generated_secrets(instance: PocketIDInstance) -> tuple[str, ...]:
     return tuple(name_of(instance, suffix) for suffix in (ENCRYPTION_KEY, KEY_SUFFIX, SETTINGS))
 
 
-def claim(instance: PocketIDInstance) -> str:
-    return instance.spec.volume.existing_claim or name_of(instance, DATA)
+def claim_names(instance: PocketIDInstance) -> tuple[str, ...]:
+    volumes = {DATA: instance.spec.volume, CACHE: instance.spec.cache}
+    return tuple(volume.existing_claim or name_of(instance, suffix) for suffix, volume in volumes.items())
 
 
 def referenced_secrets(instance: PocketIDInstance) -> set[str]:
@@ -117,11 +165,9 @@ async def _found(ctx: ReconcileContext, rt: ResourceType, key: Key) -> JsonObjec
 
 async def _pod_failure(ctx: ReconcileContext, instance: PocketIDInstance, workload: JsonObject) -> str:
     """Return why the pod does not run, with the instance's secrets redacted."""
-    chosen = ",".join(f"{name}={value}" for name, value in selector(instance.metadata.name).items())
-    found = await ctx.client.list(PODS, instance.metadata.namespace, labels=chosen)
     stateful = [workload] if workload["kind"] == STATEFUL_SETS.kind else []
     causes = await workload_failures(
-        ctx, found.items, stateful, lambda text: redact(text, _secret_values(ctx, instance))
+        ctx, await _pods(ctx, instance), stateful, lambda text: redact(text, _secret_values(ctx, instance))
     )
     return causes.get(SERVING, "")
 

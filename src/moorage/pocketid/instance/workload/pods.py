@@ -12,11 +12,13 @@ from typing import Final
 from moorage.core.digest import concealed_digest
 from moorage.core.meta import JsonObject, text_at
 from moorage.core.secret import SecretText
-from moorage.pocketid.types.instance import KEY_HASH, PORT, SETTINGS_HASH, PocketIDInstance
+from moorage.pocketid.types.instance import KEY_HASH, PORT, SETTINGS_HASH, PocketIDInstance, Spec
+from moorage.pocketid.types.instance_deployment import Volume
 
-from . import merging, security
-from .children import DATA, labels, name_of, selector
+from . import merging, security, version_3
+from .children import CACHE, DATA, labels, name_of, selector
 from .environment import CERTIFICATE_FILE, TLS_FOLDER, env, listen_variables
+from .images import is_version_2
 
 CONTAINER: Final = "pocket-id"
 PUBLIC: Final = "http"
@@ -43,7 +45,7 @@ class Keys:
 
 
 def template(instance: PocketIDInstance, image: str, keys: Keys) -> JsonObject:
-    """Render the template and merge `podTemplate` into it, which may raise `TemplateError`."""
+    """Render the template for the version in `spec.image`. Merging `podTemplate` may raise `TemplateError`."""
     spec = instance.spec
     name = instance.metadata.name
     pod: JsonObject = {
@@ -58,21 +60,39 @@ def template(instance: PocketIDInstance, image: str, keys: Keys) -> JsonObject:
         pod["hostUsers"] = False
     ours = {"metadata": {"labels": labels(instance), "annotations": dict(spec.annotations or {})}, "spec": pod}
     result = merging.merged(ours, spec.pod_template, merging.POD_TEMPLATE)
-    if spec.resources is None:
-        _default_resources(result)
+    with suppress(AttributeError, KeyError, TypeError):  # podTemplate has no schema; the API server names the fault
+        _complete(spec, server_container(result), image)
+
     meta = result.get("metadata") or {}
     chosen = {**(meta.get("labels") or {}), **selector(name)}
     noted = {**(meta.get("annotations") or {}), **_hashes(keys), _LISTEN_ENV: ",".join(listen_variables(spec))}
     return {**result, "metadata": {**meta, "labels": chosen, "annotations": noted}}
 
 
-def _default_resources(merged: JsonObject) -> None:
-    """Set default resources on the server's container if it has none.
+def _complete(spec: Spec, container: JsonObject, image: str) -> None:
+    """Set the fields of the server's container that depend on what `podTemplate` has merged into it."""
+    container["image"] = image
+    if spec.resources is None:
+        container.setdefault("resources", _RESOURCES)  # a default limit could be lower than a merged request
+    if not is_version_2(spec.image):
+        container["env"] = _version_3_env(container)
 
-    This is applied after the merge, because a default limit could be lower than a request in `podTemplate`.
-    """
-    with suppress(AttributeError, KeyError, TypeError):  # podTemplate has no schema; the API server names the fault
-        server_container(merged).setdefault("resources", _RESOURCES)
+
+def _version_3_env(container: JsonObject) -> list[JsonObject]:
+    """Translate the final variables, so that those of `spec.env` and `podTemplate` keep their meaning too."""
+    values = _values(container)
+    found = {item["name"]: item for item in container["env"]}
+
+    for item in container["env"]:
+        name = version_3.renamed(item["name"])
+        found.setdefault(name, {**item, "name": name})
+    for name, value in version_3.implied_variables(values, is_complete=not container.get("envFrom")):
+        found.setdefault(name, {"name": name, "value": value})
+
+    database = found.get(version_3.DATABASE, {})
+    if database.get("value"):
+        found[version_3.DATABASE] = {**database, "value": version_3.sqlite_folder(database["value"])}
+    return list(found.values())
 
 
 def server_container(pod_template: JsonObject) -> JsonObject:
@@ -101,16 +121,28 @@ def _values(container: JsonObject) -> dict[str, str]:
     }
 
 
-def desired_env(instance: PocketIDInstance, *, partial: bool = False) -> dict[str, str]:
+def written_image(spec: Spec) -> str | None:
+    """Return the image that the manifest names. One in `podTemplate` takes priority."""
+    with suppress(AttributeError, KeyError, TypeError):  # podTemplate has no schema
+        for container in (spec.pod_template or {})["spec"]["containers"]:
+            if container.get("name") == CONTAINER and isinstance(container.get("image"), str):
+                return str(container["image"])
+    return spec.image
+
+
+def desired_env(instance: PocketIDInstance, *, partial: bool = False, implied: bool = True) -> dict[str, str]:
     """Return the non-secret variables that the server would get, or nothing if they cannot be determined.
 
-    With `partial`, return them even though `envFrom` may add more.
+    With `partial`, return them even though `envFrom` may add more. Without `implied`, leave out those that are only
+    added for version 3.
     """
     if not all(isinstance(item.get("name"), str) for item in instance.spec.env or ()):
         return {}
     base = {"spec": {"containers": [{"name": CONTAINER, "env": env(instance, ())}]}}
     try:
         container = server_container(merging.merged(base, instance.spec.pod_template, merging.POD_TEMPLATE))
+        if implied and not is_version_2(instance.spec.image):
+            container = {**container, "env": _version_3_env(container)}
         return {} if container.get("envFrom") and not partial else _values(container)
     except merging.TemplateError, AttributeError, KeyError, TypeError:  # podTemplate has no schema
         return {}
@@ -149,38 +181,45 @@ def _container(instance: PocketIDInstance, image: str, keys: Keys) -> JsonObject
 def _probes(instance: PocketIDInstance) -> JsonObject:
     """The container's declared probes, or their defaults.
 
-    The default allows ten minutes for startup, which may migrate a large database.
+    The default allows ten minutes for startup, which may migrate a large database. Version 3 answers at /livez during
+    a migration, so it may take longer.
     """
     spec = instance.spec
-    lookup: JsonObject = {"path": "/healthz", "port": PUBLIC}
-    if spec.tls is not None:
-        lookup["scheme"] = "HTTPS"
-    probe = {"httpGet": lookup, "timeoutSeconds": 5}
+    lookup = {"port": PUBLIC, **({"scheme": "HTTPS"} if spec.tls is not None else {})}
+    ready = {"httpGet": {"path": "/healthz", **lookup}, "timeoutSeconds": 5}
+    alive = ready if is_version_2(spec.image) else {**ready, "httpGet": {"path": "/livez", **lookup}}
     return {
-        "startupProbe": spec.startup_probe or {**probe, "periodSeconds": 2, "failureThreshold": 300},
-        "readinessProbe": spec.readiness_probe or {**probe, "periodSeconds": 5, "failureThreshold": 3},
-        "livenessProbe": spec.liveness_probe or {**probe, "periodSeconds": 20, "failureThreshold": 3},
+        "startupProbe": spec.startup_probe or {**alive, "periodSeconds": 2, "failureThreshold": 300},
+        "readinessProbe": spec.readiness_probe or {**ready, "periodSeconds": 5, "failureThreshold": 3},
+        "livenessProbe": spec.liveness_probe or {**alive, "periodSeconds": 20, "failureThreshold": 3},
     }
 
 
+def storage_volumes(spec: Spec) -> dict[str, Volume]:
+    """The volumes that may have a claim, by the suffix of its name. Only version 3 has a cache."""
+    return {DATA: spec.volume} if is_version_2(spec.image) else {DATA: spec.volume, CACHE: spec.cache}
+
+
 def _mounts(instance: PocketIDInstance) -> list[JsonObject]:
-    desired = instance.spec.volume
-    data: JsonObject = {"name": "data", "mountPath": desired.path}
-    if desired.sub_path:
-        data["subPath"] = desired.sub_path
-    found = [data, {"name": "tmp", "mountPath": "/tmp"}]  # noqa: S108 - a volume of the pod's own
+    found: list[JsonObject] = []
+    for suffix, volume in storage_volumes(instance.spec).items():
+        below = {"subPath": volume.sub_path} if volume.sub_path else {}
+        found.append({"name": suffix.removeprefix("-"), "mountPath": volume.path, **below})
+
+    found.append({"name": "tmp", "mountPath": "/tmp"})  # noqa: S108 - a volume of the pod's own
     if instance.spec.tls is not None:
         found.append({"name": "tls", "mountPath": TLS_FOLDER, "readOnly": True})
-    return [*found, *(desired.extra_volume_mounts or ())]
+    return [*found, *(instance.spec.volume.extra_volume_mounts or ())]
 
 
 def _volumes(instance: PocketIDInstance) -> list[JsonObject]:
-    desired = instance.spec.volume
-    data: JsonObject = {"name": "data", "emptyDir": {}}
-    if desired.enabled:
-        claim = desired.existing_claim or name_of(instance, DATA)
-        data = {"name": "data", "persistentVolumeClaim": {"claimName": claim}}
-    found = [data, {"name": "tmp", "emptyDir": {}}]
+    found: list[JsonObject] = []
+    for suffix, volume in storage_volumes(instance.spec).items():
+        claim = {"claimName": volume.existing_claim or name_of(instance, suffix)}
+        source = {"persistentVolumeClaim": claim} if volume.enabled else {"emptyDir": {}}
+        found.append({"name": suffix.removeprefix("-"), **source})
+
+    found.append({"name": "tmp", "emptyDir": {}})
     if instance.spec.tls is not None:
         secret = {"secretName": instance.spec.tls.secret_ref.name, "defaultMode": _READ_ONLY}
         found.append({"name": "tls", "secret": secret})

@@ -10,7 +10,17 @@ from moorage.core.urls import host_of
 from moorage.pocketid.types.instance import KEY_SUFFIX, KEY_TOKEN, PORT, PocketIDInstance
 
 from . import merging, pods
-from .children import DATA, ENCRYPTION_KEY, SETTINGS, child, name_of, retained_child, selector
+from .children import (
+    DATA,
+    ENCRYPTION_KEY,
+    LAST_IMAGE,
+    LAST_INSTANCE,
+    SETTINGS,
+    child,
+    name_of,
+    retained_child,
+    selector,
+)
 
 GATEWAY: Final = "gateway.networking.k8s.io/v1"
 
@@ -47,8 +57,9 @@ def settings(instance: PocketIDInstance, values: Mapping[str, str]) -> JsonObjec
     return {**child(instance, "v1", "Secret", SETTINGS), "type": "Opaque", "data": _data(values)}
 
 
-def volume_claim(instance: PocketIDInstance) -> JsonObject | None:
-    desired = instance.spec.volume
+def volume_claim(instance: PocketIDInstance, suffix: str = DATA, image: str = "") -> JsonObject | None:
+    """Render the claim of the data or the cache. It records `image`, because it may outlive the workload."""
+    desired = pods.storage_volumes(instance.spec)[suffix]
     if not desired.enabled or desired.existing_claim is not None:
         return None
     spec: JsonObject = {
@@ -57,7 +68,13 @@ def volume_claim(instance: PocketIDInstance) -> JsonObject | None:
     }
     if desired.storage_class is not None:
         spec["storageClassName"] = desired.storage_class
-    return {**retained_child(instance, "v1", "PersistentVolumeClaim", DATA), "spec": spec}
+
+    claim = retained_child(instance, "v1", "PersistentVolumeClaim", suffix)
+    if image:
+        claim["metadata"].setdefault("annotations", {}).update(
+            {LAST_IMAGE: image, LAST_INSTANCE: instance.metadata.uid}
+        )
+    return {**claim, "spec": spec}
 
 
 def service(instance: PocketIDInstance) -> JsonObject:
@@ -113,8 +130,8 @@ def route(instance: PocketIDInstance, name: str) -> JsonObject:
     if desired.parent_refs:
         spec["parentRefs"] = list(desired.parent_refs)
 
-    host = host_of(instance.spec.app_url or "")
-    if hostnames := list(desired.hostnames or ([host] if host else ())):
+    hosts = [host_of(url or "") for url in (instance.spec.app_url, instance.spec.previous_app_url)]
+    if hostnames := list(desired.hostnames or filter(None, hosts)):
         spec["hostnames"] = hostnames
 
     base = {**base, "metadata": meta}

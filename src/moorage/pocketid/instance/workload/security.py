@@ -54,6 +54,10 @@ def container_context(instance: PocketIDInstance) -> JsonObject:
     return _merged(defaults, declared)
 
 
+def runs_as_root(instance: PocketIDInstance) -> bool:
+    return _is_root({**pod_context(instance), **container_context(instance)})
+
+
 def root_errors(instance: PocketIDInstance) -> Iterator[FieldError]:
     """Find declared fields that contradict each other, so that the kubelet would not start the container."""
     context = {**pod_context(instance), **container_context(instance)}

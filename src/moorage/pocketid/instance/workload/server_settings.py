@@ -1,7 +1,7 @@
 """Find the settings that Pocket-ID would ignore, or that make it exit at startup.
 
-The rules follow the validation in Pocket-ID 2.14, or in 2.19 for the variables that it added. Where a rule is only
-approximated, it accepts more than the server.
+The rules follow the validation in Pocket-ID 2.14, 2.19 and 3.6. Where a rule is only approximated, it accepts more than
+the server. Version 3 checks some of them only after it has migrated the data.
 """
 
 import ipaddress
@@ -12,14 +12,14 @@ from typing import Any, Final, NamedTuple
 
 from moorage.pocketid.rest.version import OLDEST, TOO_NEW, Version
 from moorage.pocketid.types.instance import PocketIDInstance, Spec
-from moorage.pocketid.types.instance_deployment import EmailNotifications
 from moorage.schema.fielderror import FieldError, forbidden, invalid, required
 
 from .environment import variables
+from .images import is_newer, is_version_2, series_of_image
 from .pods import REFERENCE, desired_env
 from .security import root_errors
+from .version_3 import DATABASE, SQLITE_SUFFIXES, TRUE, reads_settings
 
-_TRUE: Final = ("1", "t", "T", "true", "True", "TRUE")
 _FALSE: Final = ("0", "f", "F", "false", "False", "FALSE")
 _UNRESOLVED: Final = re.compile(r"\$[({]")
 """A variable that the kubelet or a GitOps tool substitutes later."""
@@ -58,7 +58,7 @@ def _ip_version(text: str) -> int | None:
 
 
 def _are_proxies(text: str) -> bool:
-    return text.strip() in (*_TRUE, *_FALSE) or all(map(_ip_version, text.split(",")))
+    return text.strip() in (*TRUE, *_FALSE) or all(map(_ip_version, text.split(",")))
 
 
 def _are_ipv6_networks(text: str) -> bool:
@@ -84,6 +84,7 @@ _OUTBOUND_HOSTS: Final = Constraint(
     _are_outbound_hosts, "must list private, loopback, none, IP addresses, CIDRs or host names without a scheme or port"
 )
 _OUTBOUND_FEATURES: Final = (
+    "APPLICATION_IMAGE",
     "BACKCHANNEL_LOGOUT",
     "CLIENT_LOGO",
     "CLIENT_METADATA",
@@ -115,7 +116,7 @@ _PROCESS: Final[Mapping[str, Constraint]] = {
             "UI_CONFIG_DISABLED",
             "VERSION_CHECK_DISABLED",
         ),
-        Constraint((*_TRUE, *_FALSE).__contains__, "must be true or false"),
+        Constraint((*TRUE, *_FALSE).__contains__, "must be true or false"),
     ),
 }
 """Always read. An empty value counts as unset."""
@@ -159,8 +160,33 @@ _APPLICATION: Final[Mapping[str, Constraint]] = {
         _one_of("true", "false"),
     ),
 }
-"""Read only while the admin page settings are disabled."""
+"""Version 2 reads these only while the admin page settings are disabled."""
+_VERSION_3: Final[Mapping[str, Constraint]] = {
+    DATABASE: Constraint(
+        lambda text: text.startswith("postgres") or not text.partition("?")[0].lower().endswith(SQLITE_SUFFIXES),
+        "must be a PostgreSQL URL, or the folder of a file named pocket-id.db",
+    ),
+    "SESSION_DURATION": Constraint(lambda text: text.isdecimal() and 0 < float(text) <= 525600, "must be 1 to 525600"),
+    "EMAIL_LOGIN_CODES": _one_of("disabled", "enabled", "optIn"),
+    "EMAIL_VERIFICATION": _one_of("disabled", "optional", "required"),
+    "WEBAUTHN_ATTESTATION": _one_of("none", "verified", "l1", "l2", "l3"),
+    "ALLOWED_FRAME_ANCESTORS": _matches(r"(\s*https?://[^/;'*@?#,]+/?\s*(,|$))+", "must list origins"),
+    "ENABLED_FEATURES": _json_list(lambda item: isinstance(item, str), "must be a JSON array of strings"),
+    "EXPERIMENTAL_FRANCIS_HOST": _matches("embedded", "must be removed, as a standalone runtime is not supported"),
+    **dict.fromkeys(
+        ("FIDO_MDS_URL", "FIDO_CMDS_URL", "ICON_LIBRARY_URL"),
+        _matches("disabled|https?://.+", "must be a URL or disabled"),
+    ),
+    **dict.fromkeys(
+        ("AUTO_CREATE_CLIENT_SECRET", "DEVICE_LOGIN_ENABLED", "EMAIL_LOGIN_CODES_FOR_ADMINS", "SMTP_ENABLED"),
+        _one_of("true", "false"),
+    ),
+}
 _TLS_PAIRS: Final = (("TLS_CERT", "TLS_KEY"), ("TLS_CERT_FILE", "TLS_KEY_FILE"))
+
+
+def is_admin_page_setting(name: str) -> bool:
+    return name in _APPLICATION or name == "APPEARANCE" or name.startswith(("EMAIL_", "LDAP_", "SMTP_", "WEBAUTHN_"))
 
 
 def unsupported_image(image: str) -> str:
@@ -175,31 +201,31 @@ def unsupported_image(image: str) -> str:
     )
 
 
-def too_new_for(image: str, spec: Spec) -> Iterator[FieldError]:
-    """Yield an error for each field in use that the image's version would ignore, since several restrict access.
+def too_new_for(spec: Spec) -> Iterator[FieldError]:
+    """Yield an error for each field in use that `spec.image` would ignore, since several restrict access.
 
-    A tag without a minor version, such as `v2`, is assumed to be new enough.
+    A tag without a minor version, such as `v2`, is assumed to be the newest of its major version.
     """
-    version = Version.of_image(image)
-    if version.number is None or version.number >= (2, 19, 0):
-        return
-
-    email = spec.email_notifications or EmailNotifications()
-    fields = {
-        "spec.emailNotifications.loginNotificationMode": email.login_notification_mode,
-        "spec.emailNotifications.verificationMode": email.verification_mode,
-        "spec.outboundAllowedHosts": spec.outbound_allowed_hosts,
-    }
-    detail = f"needs Pocket-ID 2.19, and {version.text} would ignore it; set a newer spec.image, or remove the field"
-    yield from (forbidden(path, detail) for path, value in fields.items() if value is not None)
+    series = series_of_image(spec.image)
+    for item in variables(spec):
+        if is_newer(item.since, series):
+            needed, running = (".".join(map(str, number)) for number in (item.since, series))
+            fix = "set a newer spec.image, or remove the field"
+            yield forbidden(item.path, f"needs Pocket-ID {needed}, and {running} would ignore it; {fix}")
 
 
 def startup_errors(instance: PocketIDInstance) -> Iterator[FieldError]:
     """Check the final environment, so that a value which `spec.env` or `podTemplate` overrides does not count."""
     env = {name: value for name, value in desired_env(instance, partial=True).items() if isinstance(value, str)}
     constraints = {name: constraint for name, constraint in _PROCESS.items() if env.get(name)}
-    if env.get("UI_CONFIG_DISABLED") in _TRUE:
+    if not is_version_2(instance.spec.image):
+        constraints |= {
+            name: constraint for name, constraint in {**_APPLICATION, **_VERSION_3}.items() if env.get(name)
+        }
+        yield from _version_3_conflicts(instance)
+    elif reads_settings(env):
         constraints |= {name: constraint for name, constraint in _APPLICATION.items() if name in env}
+
     for name, constraint in constraints.items():
         value = env[name].replace("$$", "$")
         if value != REFERENCE and not _UNRESOLVED.search(value) and not constraint.accepts(value):
@@ -208,6 +234,39 @@ def startup_errors(instance: PocketIDInstance) -> Iterator[FieldError]:
             )
     yield from _tls_errors(desired_env(instance))
     yield from root_errors(instance)
+    yield from _replica_errors(instance.spec)
+
+
+def _version_3_conflicts(instance: PocketIDInstance) -> Iterator[FieldError]:
+    """Find the settings that contradict each other. While the admin page is in use, it may supply what is missing."""
+    env = desired_env(instance)
+    previous = env.get("PREVIOUS_APP_URL", REFERENCE).rstrip("/").lower()
+    if previous != REFERENCE and previous == env.get("APP_URL", "").rstrip("/").lower():
+        yield forbidden("spec.previousAppUrl", "must differ from appUrl, or Pocket-ID does not start")
+    if env.get("UI_CONFIG_DISABLED") not in TRUE:
+        return
+
+    sends_mail = env.get("SMTP_ENABLED", "false") != "false"
+    if sends_mail and not (env.get("SMTP_HOST") and env.get("SMTP_FROM")):
+        yield required("spec.smtp", "Pocket-ID 3 does not start unless mail has both a host and a sender")
+    for name in ("EMAIL_VERIFICATION", "EMAIL_LOGIN_CODES"):
+        if not sends_mail and env.get(name, "") not in ("", "disabled", REFERENCE):
+            yield required("spec.smtp", f"Pocket-ID 3 does not start with {name} and no mail server")
+
+    if env.get("EMAIL_VERIFICATION") == "required" and skips_verification(env):
+        detail = "Pocket-ID 3 does not start with required, unless requireUserEmail is true and emailsVerified false"
+        yield forbidden("spec.emailNotifications.verificationMode", detail)
+
+
+def skips_verification(env: Mapping[str, str]) -> bool:
+    return env.get("EMAILS_VERIFIED") == "true" or env.get("REQUIRE_USER_EMAIL") == "false"
+
+
+def _replica_errors(spec: Spec) -> Iterator[FieldError]:
+    if spec.replicas not in (None, 1):
+        yield invalid("spec.replicas", spec.replicas, "Moorage runs exactly one pod; set 1, or remove the field")
+    if spec.update_strategy == "RollingUpdate":
+        yield forbidden("spec.updateStrategy", "RollingUpdate runs two pods, and Moorage only one; use Recreate")
 
 
 def _tls_errors(env: Mapping[str, str]) -> Iterator[FieldError]:

@@ -4,7 +4,7 @@ import json
 import posixpath
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from moorage.core.digest import content_hash
 from moorage.core.meta import JsonObject, text_at
@@ -12,8 +12,7 @@ from moorage.core.urls import host_of
 
 from .environment import DATA
 from .pods import server_container, server_env
-
-DATABASE: Final = "DB_CONNECTION_STRING"
+from .version_3 import DATABASE, SQLITE_FILE, SQLITE_SUFFIXES
 
 type ReadSource = Callable[[JsonObject], str | None]
 """Resolves a `valueFrom`. Returns "" if only the pod can read it, and None if it is missing."""
@@ -33,21 +32,23 @@ class Storage(NamedTuple):
     Args:
         database: None if it is unknown.
         volume: None if neither the database nor the files are on a volume.
+        sqlite_file: the name of the database file, if it is known to be one.
     """
 
     database: str | None
     files: str
     volume: Volume | None
+    sqlite_file: str = ""
 
 
 def storage_of(template: JsonObject, read: ReadSource) -> Storage:
     volume = _volume(template)
     env = server_env(template)
-    database = _database(template, volume, read)
+    database, sqlite_file = _database(template, volume, read)
     files = _files(env, volume)
 
     uses_volume = database is None or not database.startswith("PostgreSQL") or files.startswith("folder")
-    return Storage(database, files, volume if uses_volume else None)
+    return Storage(database, files, volume if uses_volume else None, sqlite_file)
 
 
 def _volume(template: JsonObject) -> Volume:
@@ -62,26 +63,30 @@ def _volume(template: JsonObject) -> Volume:
     return Volume(source, mount.get("subPath", ""), mount.get("mountPath", ""))
 
 
-def _database(template: JsonObject, volume: Volume, read: ReadSource) -> str | None:
-    """Identify the database by its address or else its source, so that a new password is no change."""
+def _database(template: JsonObject, volume: Volume, read: ReadSource) -> tuple[str | None, str]:
+    """Identify the database by its address or else its source, so that a new password is no change.
+
+    The second value is the name of an SQLite file. Version 3 is given its folder, which is the same database.
+    """
     env = {item["name"]: item for item in server_container(template).get("env") or ()}
     if from_file := env.get(f"{DATABASE}_FILE"):
-        return f"source {_digest(json.dumps(from_file, sort_keys=True))}"
+        return f"source {_digest(json.dumps(from_file, sort_keys=True))}", ""
 
     variable = env.get(DATABASE, {})
     source = variable.get("valueFrom")
     value = read(source) if source else variable.get("value") or f"{DATA}/pocket-id.db"
     if value is None:
-        return None
+        return None, ""
     if not value:
-        return f"source {_digest(json.dumps(source, sort_keys=True))}"
+        return f"source {_digest(json.dumps(source, sort_keys=True))}", ""
 
     address = value.rpartition("@")[2].rpartition("://")[2].partition("?")[0]
     if value.startswith(("postgres://", "postgresql://")):
-        return f"PostgreSQL {_digest(address.lower().replace(':5432/', '/'))}"
+        return f"PostgreSQL {_digest(address.lower().replace(':5432/', '/'))}", ""
 
-    path = _on_volume(address.removeprefix("file:"), volume)
-    return "SQLite" if path == "pocket-id.db" else f"SQLite {_digest(path)}"
+    file = address.removeprefix("file:")
+    path = _on_volume(file if file.lower().endswith(SQLITE_SUFFIXES) else f"{file}/{SQLITE_FILE}", volume)
+    return "SQLite" if path == SQLITE_FILE else f"SQLite {_digest(path)}", posixpath.basename(path)
 
 
 def _files(env: dict[str, str], volume: Volume) -> str:

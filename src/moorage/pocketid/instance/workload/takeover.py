@@ -6,11 +6,15 @@ from typing import Final
 from moorage.core.meta import JsonObject, annotations_of, text_at, value_at
 from moorage.core.outcome import Outcome, Stalled, Waiting
 from moorage.pocketid.instance.state import InstanceState, RetainClaim, WorkloadState
+from moorage.pocketid.rest.version import Version
+from moorage.pocketid.types.instance import PocketIDInstance
 from moorage.runtime.drift import APPLIED
 
 from . import ldap, pods, security
 from .children import DATA, ENCRYPTION_KEY, name_of
 from .environment import has_implicit_proxies
+from .images import is_newer, series_of_image
+from .version_3 import TRUE
 
 _DISTROLESS_UID: Final = 65532
 
@@ -59,7 +63,9 @@ def _running_defaults(state: InstanceState, deployed: WorkloadState) -> Iterator
     env = _running_env(state, deployed)
     live = own_workload(state, deployed)
 
-    if not spec.declares_settings and env.get("UI_CONFIG_DISABLED") != "true":
+    if env.get("UI_CONFIG_DISABLED") not in TRUE and _has_run_version_3(state, deployed):
+        yield "AdminPageDefaults"
+    elif not spec.declares_settings and env.get("UI_CONFIG_DISABLED") != "true":
         yield "AdminPage"
     if spec.ldap is not None and not spec.ldap.soft_delete_users and env.get("LDAP_SOFT_DELETE_USERS") != "false":
         yield "LDAPSoftDelete"
@@ -76,6 +82,11 @@ def _running_defaults(state: InstanceState, deployed: WorkloadState) -> Iterator
     yield from (f"{name}={running[name]}" for name in security.ID_FIELDS if running.get(name) not in (None, ours[name]))
 
 
+def _has_run_version_3(state: InstanceState, deployed: WorkloadState) -> bool:
+    reported = Version.of(state.instance.status.version or "").number or ()
+    return is_newer(series_of_image(running_image(state, deployed)) or reported, (2,))
+
+
 def _image_user(state: InstanceState, deployed: WorkloadState) -> tuple[str, ...]:
     """Keep the user of a distroless image that runs without a user ID, because it owns the files on the volume."""
     live = own_workload(state, deployed)
@@ -84,7 +95,8 @@ def _image_user(state: InstanceState, deployed: WorkloadState) -> tuple[str, ...
     template = live["spec"]["template"]
     container = pods.server_container(template)
     has_id = any(value_at(owner, "securityContext", "runAsUser") is not None for owner in (template["spec"], container))
-    return (f"runAsUser={_DISTROLESS_UID}",) if "distroless" in container.get("image", "") and not has_id else ()
+    is_distroless = "distroless" in container.get("image", "") or _has_run_version_3(state, deployed)
+    return (f"runAsUser={_DISTROLESS_UID}",) if is_distroless and not has_id else ()
 
 
 def with_live_selector(state: InstanceState, deployed: WorkloadState, manifest: JsonObject) -> JsonObject:
@@ -138,6 +150,18 @@ def data_stays_mounted(state: InstanceState, deployed: WorkloadState) -> Outcome
     return None
 
 
+def runtime_is_embedded(state: InstanceState, deployed: WorkloadState) -> Outcome | None:
+    """Stall the takeover of a server whose settings and sessions are in a standalone Francis runtime."""
+    runtime = _running_env(state, deployed).get("FRANCIS_RUNTIME_ADDRESS") or "embedded"
+    if runtime == "embedded" or not is_takeover(state, deployed):
+        return None
+    message = (
+        "spec.francis: the server keeps its settings in a standalone Francis runtime, which Moorage does not support;"
+        " move them to the embedded runtime first, or run the server yourself and declare it with spec.external"
+    )
+    return Stalled("TakeoverBlocked", message)
+
+
 def _data_volume(workload: JsonObject, path: str) -> JsonObject:
     spec = workload["spec"]
     mounts = pods.server_container(spec["template"]).get("volumeMounts") or ()
@@ -147,15 +171,14 @@ def _data_volume(workload: JsonObject, path: str) -> JsonObject:
     return next((item for item in spec["template"]["spec"].get("volumes") or () if item["name"] == name), {})
 
 
-def ldap_entries_survive(state: InstanceState, deployed: WorkloadState) -> Outcome | None:
-    """Hold back a rollout whose LDAP sync would remove entries. A new server has none to lose."""
+def lost_ldap_identifiers(state: InstanceState, deployed: WorkloadState, desired: PocketIDInstance) -> list[str]:
+    """Explain each identifier without which the LDAP sync would remove entries. A new server has none to lose."""
     running = _running_env(state, deployed)
     if not running and not state.instance.status.version:
-        return None
-    lost = [
-        name
-        for name in ldap.missing_identifiers(pods.desired_env(state.instance))
+        return []
+    return [
+        ldap.ADVICE[name]
+        for name in ldap.missing_identifiers(pods.desired_env(desired))
         # Syncing users without groups is legitimate, unless groups were synced before.
         if running.get(name) or (name == ldap.USER_ID and name not in ldap.missing_identifiers(running))
     ]
-    return Stalled("LDAPIdentifierMissing", "; ".join(ldap.ADVICE[name] for name in lost)) if lost else None

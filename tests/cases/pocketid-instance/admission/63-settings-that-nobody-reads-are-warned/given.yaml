@@ -12,6 +12,7 @@ object:
           name: enc
           key: key
     appUrl: https://id.example.org
+    image: pocket-id:v2.19.3
     ui:
       configDisabled: false
     smtp:

@@ -1,3 +1,3 @@
 spec:
-  image: pocket-id:v2
-look: 3.1.0
+  image: pocket-id:v3
+look: 4.1.0

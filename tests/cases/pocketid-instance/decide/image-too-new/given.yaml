@@ -1,2 +1,2 @@
 spec:
-  image: registry:5000/pocket-id:3.0.0
+  image: registry:5000/pocket-id:4.0.0

@@ -1,5 +1,5 @@
 spec:
   image: pocket-id@sha256:0000
 status:
-  version: 2.17.0
-look: 2.17.0
+  version: 3.6.0
+look: 3.6.0

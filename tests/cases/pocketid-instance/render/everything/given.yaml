@@ -12,7 +12,7 @@ spec:
     minSpacing: 4h
   internalAppUrl: http://id.pocket-id.svc:1411
   deploymentType: StatefulSet
-  image: pocket-id:v2.19.3
+  image: pocket-id:v3.6.0
   databaseUrl:
     valueFrom:
       secretKeyRef:
@@ -46,6 +46,7 @@ spec:
     - ReadWriteOncePod
     path: /data
     subPath: id
+    cache: {enabled: true, path: /cache}
     extraVolumeMounts:
     - name: brand
       mountPath: /brand
@@ -118,12 +119,17 @@ spec:
     scim: [none]
     backchannelLogout: [private, loopback]
     federatedJwks: [192.0.2.1]
+    applicationImage: [assets.example.org]
   emailNotifications:
     loginNotification: true
     oneTimeAccessAsAdmin: true
     oneTimeAccessAsUnauthenticated: false
     apiKeyExpiration: true
     verification: true
+    loginNotificationMode: always
+    verificationMode: optional
+    loginCodes: optIn
+    loginCodesForAdmins: true
   ldap:
     url: ldaps://directory.example.org
     bindDN: cn=reader
@@ -138,6 +144,7 @@ spec:
     adminGroupName: admins
     skipCertVerify: false
     softDeleteUsers: true
+    allowProfilePictureOverride: true
     attributes:
       userUniqueIdentifier: uuid
       userUsername: uid
@@ -146,6 +153,7 @@ spec:
       userLastName: sn
       userDisplayName: cn
       userProfilePicture: photo
+      userLanguage: lang
       groupMember: member
       groupUniqueIdentifier: uuid
       groupName: cn
@@ -161,6 +169,17 @@ spec:
     homePageUrl: /apps
     disableAnimations: true
     configDisabled: true
+    appearance: {layout: classic}
+    iconLibraryUrl: disabled
+    assets:
+      logoLight: {filePath: /brand/light.svg}
+      logoDark: {filePath: /brand/dark.svg}
+      emailLogo: {filePath: /brand/email.png}
+      squareLogo: {filePath: /brand/square.png}
+      favicon: {filePath: /brand/favicon.ico}
+      font: {filePath: /brand/title.woff2}
+      backgroundImage: {filePath: /brand/background.jpg}
+      defaultProfilePicture: {filePath: /brand/user.png}
   userManagement:
     signupDefaultCustomClaims: '[]'
     signupDefaultUserGroupIds: [staff]
@@ -172,15 +191,30 @@ spec:
   webauthn:
     userVerification: required
     ALLOW_SYNCED_PASSKEYS: 'false'
+    attestation: l1
+    allowedFrameAncestors: [https://a.example.org, https://b.example.org]
+    fidoMdsUrl: disabled
+    fidoCmdsUrl: disabled
   geoip:
     maxmindLicenseKey:
       valueFrom:
         secretKeyRef:
           name: geo
           key: key
+    cloudflareLocationHeaders: true
     dbPath: /data/geo.mmdb
     dbUrl: https://geo.example.org/%s
   auditLogRetentionDays: 30
+  auditLogStream:
+    url: {value: https://siem.example.org}
+    key: {valueFrom: {secretKeyRef: {name: siem, key: key}}}
+    authHeader: X-Key
+    format: json
+  previousAppUrl: https://login.example.com
+  allowInsecureCallbackUrls: false
+  deviceLoginEnabled: false
+  enabledFeatures: [ldap]
+  trustedPlatform: CF-Connecting-IP
   analyticsDisabled: true
   versionCheckDisabled: true
   rateLimitingDisabled: true

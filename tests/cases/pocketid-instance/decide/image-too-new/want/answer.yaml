@@ -1,7 +1,7 @@
 outcome: Stalled
 after: null
 ready:
-- 'False UnsupportedVersion: spec.image: Pocket-ID 3.0.0 is not supported: the version must be at least 2.14.0 and below 3.0.0; set another tag'
+- 'False UnsupportedVersion: spec.image: Pocket-ID 4.0.0 is not supported: the version must be at least 2.14.0 and below 4.0.0; set another tag'
 status:
   url: http://main.pocket-id.svc:1411
   inheritedNamespaces: []
@@ -10,4 +10,4 @@ status:
   encryptionKeySecretName: main-held-encryption-key
   routeName: null
 events:
-- 'Warning UnsupportedVersion: spec.image: Pocket-ID 3.0.0 is not supported: the version must be at least 2.14.0 and below 3.0.0; set another tag'
+- 'Warning UnsupportedVersion: spec.image: Pocket-ID 4.0.0 is not supported: the version must be at least 2.14.0 and below 4.0.0; set another tag'

@@ -153,9 +153,13 @@ spec:
         - name: UPLOAD_PATH
           value: /srv/id/uploads
         - name: DB_CONNECTION_STRING
-          value: /srv/id/pocket-id.db
+          value: /srv/id
         - name: GEOLITE_DB_PATH
           value: /srv/id/GeoLite2-City.mmdb
+        - name: CLUSTER_ADDRESS
+          value: $(POD_IP)
+        - name: SESSION_DURATION
+          value: '60'
         ports:
         - name: http
           containerPort: 1411
@@ -163,6 +167,8 @@ spec:
         volumeMounts:
         - name: data
           mountPath: /srv/id/
+        - name: cache
+          mountPath: /app/cache
         - name: tmp
           mountPath: /tmp
         securityContext:
@@ -174,7 +180,7 @@ spec:
         terminationMessagePolicy: FallbackToLogsOnError
         startupProbe:
           httpGet:
-            path: /healthz
+            path: /livez
             port: http
           timeoutSeconds: 5
           periodSeconds: 2
@@ -188,7 +194,7 @@ spec:
           failureThreshold: 3
         livenessProbe:
           httpGet:
-            path: /healthz
+            path: /livez
             port: http
           timeoutSeconds: 5
           periodSeconds: 20
@@ -204,6 +210,8 @@ spec:
       - name: data
         persistentVolumeClaim:
           claimName: main-data
+      - name: cache
+        emptyDir: {}
       - name: tmp
         emptyDir: {}
   strategy:

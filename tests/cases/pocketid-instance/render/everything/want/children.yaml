@@ -66,6 +66,8 @@ metadata:
     blockOwnerDeletion: true
 type: Opaque
 data:
+  AUDIT_LOG_STREAM_KEY: a2V5LW9mLWEtc2VjcmV0
+  AUDIT_LOG_STREAM_URL: aHR0cHM6Ly9zaWVtLmV4YW1wbGUub3Jn
   DB_CONNECTION_STRING: dXJsLW9mLWEtc2VjcmV0
   LDAP_BIND_PASSWORD: cGFzc3dvcmQtb2YtYS1zZWNyZXQ=
   MAXMIND_LICENSE_KEY: a2V5LW9mLWEtc2VjcmV0
@@ -171,7 +173,7 @@ spec:
       annotations:
         example.org/owner: id
         pocketid.internal/static-api-key-hash: 51215502af145dcb
-        pocketid.internal/settings-hash: c20c8828bb5363d6
+        pocketid.internal/settings-hash: f2e5680cabd94727
         moorage.internal/listen-env: HOST,OTEL_EXPORTER_PROMETHEUS_HOST
     spec:
       automountServiceAccountToken: false
@@ -186,7 +188,7 @@ spec:
       terminationGracePeriodSeconds: 30
       containers:
       - name: pocket-id
-        image: pocket-id:v2.19.3
+        image: pocket-id:v3.6.0
         env:
         - name: POD_IP
           valueFrom:
@@ -214,6 +216,8 @@ spec:
           value: https://id.example.org
         - name: INTERNAL_APP_URL
           value: http://id.pocket-id.svc:1411
+        - name: PREVIOUS_APP_URL
+          value: https://login.example.com
         - name: DB_CONNECTION_STRING
           valueFrom:
             secretKeyRef:
@@ -241,6 +245,8 @@ spec:
           value: 'true'
         - name: S3_DISABLE_DEFAULT_INTEGRITY_CHECKS
           value: 'true'
+        - name: CACHE_PATH
+          value: /cache
         - name: SMTP_HOST
           value: mail.example.org
         - name: SMTP_PORT
@@ -260,6 +266,8 @@ spec:
           value: 'false'
         - name: EMAIL_LOGIN_NOTIFICATION_ENABLED
           value: 'true'
+        - name: EMAIL_LOGIN_NOTIFICATION_MODE
+          value: always
         - name: EMAIL_ONE_TIME_ACCESS_AS_ADMIN_ENABLED
           value: 'true'
         - name: EMAIL_ONE_TIME_ACCESS_AS_UNAUTHENTICATED_ENABLED
@@ -267,6 +275,12 @@ spec:
         - name: EMAIL_API_KEY_EXPIRATION_ENABLED
           value: 'true'
         - name: EMAIL_VERIFICATION_ENABLED
+          value: 'true'
+        - name: EMAIL_VERIFICATION
+          value: optional
+        - name: EMAIL_LOGIN_CODES
+          value: optIn
+        - name: EMAIL_LOGIN_CODES_FOR_ADMINS
           value: 'true'
         - name: LDAP_ENABLED
           value: 'true'
@@ -291,6 +305,8 @@ spec:
           value: 'false'
         - name: LDAP_SOFT_DELETE_USERS
           value: 'true'
+        - name: LDAP_ALLOW_PROFILE_PICTURE_OVERRIDE
+          value: 'true'
         - name: LDAP_ATTRIBUTE_USER_UNIQUE_IDENTIFIER
           value: uuid
         - name: LDAP_ATTRIBUTE_USER_USERNAME
@@ -305,6 +321,8 @@ spec:
           value: cn
         - name: LDAP_ATTRIBUTE_USER_PROFILE_PICTURE
           value: photo
+        - name: LDAP_ATTRIBUTE_USER_LANGUAGE
+          value: lang
         - name: LDAP_ATTRIBUTE_GROUP_MEMBER
           value: member
         - name: LDAP_ATTRIBUTE_GROUP_UNIQUE_IDENTIFIER
@@ -321,12 +339,54 @@ spec:
           value: Id
         - name: ACCENT_COLOR
           value: '#fff'
+        - name: APPEARANCE
+          value: '{"layout": "classic"}'
+        - name: LOGO_LIGHT_PATH
+          value: /brand/light.svg
+        - name: LOGO_DARK_PATH
+          value: /brand/dark.svg
+        - name: EMAIL_LOGO_PATH
+          value: /brand/email.png
+        - name: SQUARE_LOGO_PATH
+          value: /brand/square.png
+        - name: FAVICON_PATH
+          value: /brand/favicon.ico
+        - name: FONT_PATH
+          value: /brand/title.woff2
+        - name: BACKGROUND_IMAGE_PATH
+          value: /brand/background.jpg
+        - name: DEFAULT_PROFILE_PICTURE_PATH
+          value: /brand/user.png
+        - name: ICON_LIBRARY_URL
+          value: disabled
         - name: HOME_PAGE_URL
           value: /apps
         - name: DISABLE_ANIMATIONS
           value: 'true'
         - name: UI_CONFIG_DISABLED
           value: 'true'
+        - name: ALLOW_INSECURE_CALLBACK_URLS
+          value: 'false'
+        - name: DEVICE_LOGIN_ENABLED
+          value: 'false'
+        - name: ENABLED_FEATURES
+          value: '["ldap"]'
+        - name: AUDIT_LOG_STREAM_URL
+          valueFrom:
+            secretKeyRef:
+              name: main-settings
+              key: AUDIT_LOG_STREAM_URL
+        - name: AUDIT_LOG_STREAM_KEY
+          valueFrom:
+            secretKeyRef:
+              name: main-settings
+              key: AUDIT_LOG_STREAM_KEY
+        - name: AUDIT_LOG_STREAM_AUTH_HEADER
+          value: X-Key
+        - name: AUDIT_LOG_STREAM_FORMAT
+          value: json
+        - name: TRUSTED_PLATFORM
+          value: CF-Connecting-IP
         - name: EMAILS_VERIFIED
           value: 'true'
         - name: REQUIRE_USER_EMAIL
@@ -353,11 +413,15 @@ spec:
           value: private,loopback
         - name: OUTBOUND_ALLOWED_HOSTS_FEDERATED_JWKS
           value: 192.0.2.1
+        - name: OUTBOUND_ALLOWED_HOSTS_APPLICATION_IMAGE
+          value: assets.example.org
         - name: MAXMIND_LICENSE_KEY
           valueFrom:
             secretKeyRef:
               name: main-settings
               key: MAXMIND_LICENSE_KEY
+        - name: CLOUDFLARE_LOCATION_HEADERS
+          value: 'true'
         - name: GEOLITE_DB_PATH
           value: /data/geo.mmdb
         - name: GEOLITE_DB_URL
@@ -378,10 +442,6 @@ spec:
           value: Europe/Berlin
         - name: CIMD_URL_ALLOWLIST
           value: '["https://apps.example.org/*"]'
-        - name: EMAIL_LOGIN_NOTIFICATION_MODE
-          value: browserRecognition
-        - name: EMAIL_VERIFICATION
-          value: optional
         - name: OTEL_METRICS_EXPORTER
           value: prometheus
         - name: OTEL_EXPORTER_PROMETHEUS_PORT
@@ -394,14 +454,24 @@ spec:
           value: required
         - name: WEBAUTHN_ALLOW_SYNCED_PASSKEYS
           value: 'false'
+        - name: WEBAUTHN_ATTESTATION
+          value: l1
+        - name: ALLOWED_FRAME_ANCESTORS
+          value: https://a.example.org,https://b.example.org
+        - name: FIDO_MDS_URL
+          value: disabled
+        - name: FIDO_CMDS_URL
+          value: disabled
         - name: UPLOAD_PATH
           value: /data/uploads
         - name: TLS_CERT_FILE
           value: /etc/pocket-id/tls/tls.crt
         - name: TLS_KEY_FILE
           value: /etc/pocket-id/tls/tls.key
-        - name: ALLOW_INSECURE_CALLBACK_URLS
-          value: 'false'
+        - name: CLUSTER_ADDRESS
+          value: $(POD_IP)
+        - name: SMTP_ENABLED
+          value: 'true'
         ports:
         - name: http
           containerPort: 1411
@@ -413,6 +483,8 @@ spec:
         - name: data
           mountPath: /data
           subPath: id
+        - name: cache
+          mountPath: /cache
         - name: tmp
           mountPath: /tmp
         - name: tls
@@ -429,7 +501,7 @@ spec:
         terminationMessagePolicy: FallbackToLogsOnError
         startupProbe:
           httpGet:
-            path: /healthz
+            path: /livez
             port: http
             scheme: HTTPS
           timeoutSeconds: 5
@@ -454,6 +526,9 @@ spec:
       - name: data
         persistentVolumeClaim:
           claimName: main-data
+      - name: cache
+        persistentVolumeClaim:
+          claimName: main-cache
       - name: tmp
         emptyDir: {}
       - name: tls

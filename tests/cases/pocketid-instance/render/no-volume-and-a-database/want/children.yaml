@@ -162,6 +162,12 @@ spec:
           value: 'false'
         - name: UI_CONFIG_DISABLED
           value: 'true'
+        - name: GEOLITE_DB_PATH
+          value: /app/data/GeoLite2-City.mmdb
+        - name: CLUSTER_ADDRESS
+          value: $(POD_IP)
+        - name: SESSION_DURATION
+          value: '60'
         ports:
         - name: http
           containerPort: 1411
@@ -169,6 +175,8 @@ spec:
         volumeMounts:
         - name: data
           mountPath: /app/data
+        - name: cache
+          mountPath: /app/cache
         - name: tmp
           mountPath: /tmp
         securityContext:
@@ -180,7 +188,7 @@ spec:
         terminationMessagePolicy: FallbackToLogsOnError
         startupProbe:
           httpGet:
-            path: /healthz
+            path: /livez
             port: http
           timeoutSeconds: 5
           periodSeconds: 2
@@ -194,7 +202,7 @@ spec:
           failureThreshold: 3
         livenessProbe:
           httpGet:
-            path: /healthz
+            path: /livez
             port: http
           timeoutSeconds: 5
           periodSeconds: 20
@@ -208,6 +216,8 @@ spec:
             memory: 512Mi
       volumes:
       - name: data
+        emptyDir: {}
+      - name: cache
         emptyDir: {}
       - name: tmp
         emptyDir: {}

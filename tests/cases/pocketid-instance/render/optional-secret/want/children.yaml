@@ -176,6 +176,12 @@ spec:
           value: 'false'
         - name: UI_CONFIG_DISABLED
           value: 'true'
+        - name: GEOLITE_DB_PATH
+          value: /app/data/GeoLite2-City.mmdb
+        - name: CLUSTER_ADDRESS
+          value: $(POD_IP)
+        - name: SESSION_DURATION
+          value: '60'
         ports:
         - name: http
           containerPort: 1411
@@ -183,6 +189,8 @@ spec:
         volumeMounts:
         - name: data
           mountPath: /app/data
+        - name: cache
+          mountPath: /app/cache
         - name: tmp
           mountPath: /tmp
         securityContext:
@@ -194,7 +202,7 @@ spec:
         terminationMessagePolicy: FallbackToLogsOnError
         startupProbe:
           httpGet:
-            path: /healthz
+            path: /livez
             port: http
           timeoutSeconds: 5
           periodSeconds: 2
@@ -208,7 +216,7 @@ spec:
           failureThreshold: 3
         livenessProbe:
           httpGet:
-            path: /healthz
+            path: /livez
             port: http
           timeoutSeconds: 5
           periodSeconds: 20
@@ -224,6 +232,8 @@ spec:
       - name: data
         persistentVolumeClaim:
           claimName: main-data
+      - name: cache
+        emptyDir: {}
       - name: tmp
         emptyDir: {}
   strategy:

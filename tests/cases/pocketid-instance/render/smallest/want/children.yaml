@@ -150,6 +150,12 @@ spec:
           value: 'false'
         - name: UI_CONFIG_DISABLED
           value: 'true'
+        - name: GEOLITE_DB_PATH
+          value: /app/data/GeoLite2-City.mmdb
+        - name: CLUSTER_ADDRESS
+          value: $(POD_IP)
+        - name: SESSION_DURATION
+          value: '60'
         ports:
         - name: http
           containerPort: 1411
@@ -157,6 +163,8 @@ spec:
         volumeMounts:
         - name: data
           mountPath: /app/data
+        - name: cache
+          mountPath: /app/cache
         - name: tmp
           mountPath: /tmp
         securityContext:
@@ -168,7 +176,7 @@ spec:
         terminationMessagePolicy: FallbackToLogsOnError
         startupProbe:
           httpGet:
-            path: /healthz
+            path: /livez
             port: http
           timeoutSeconds: 5
           periodSeconds: 2
@@ -182,7 +190,7 @@ spec:
           failureThreshold: 3
         livenessProbe:
           httpGet:
-            path: /healthz
+            path: /livez
             port: http
           timeoutSeconds: 5
           periodSeconds: 20
@@ -198,6 +206,8 @@ spec:
       - name: data
         persistentVolumeClaim:
           claimName: main-data
+      - name: cache
+        emptyDir: {}
       - name: tmp
         emptyDir: {}
   strategy:

@@ -157,6 +157,12 @@ spec:
           value: 'false'
         - name: UI_CONFIG_DISABLED
           value: 'true'
+        - name: GEOLITE_DB_PATH
+          value: /app/data/GeoLite2-City.mmdb
+        - name: CLUSTER_ADDRESS
+          value: $(POD_IP)
+        - name: SESSION_DURATION
+          value: '60'
         ports:
         - name: http
           containerPort: 1411
@@ -166,6 +172,8 @@ spec:
           mountPath: /brand
         - name: data
           mountPath: /app/data
+        - name: cache
+          mountPath: /app/cache
         - name: tmp
           mountPath: /tmp
         securityContext:
@@ -177,7 +185,7 @@ spec:
         terminationMessagePolicy: FallbackToLogsOnError
         startupProbe:
           httpGet:
-            path: /healthz
+            path: /livez
             port: http
           timeoutSeconds: 5
           periodSeconds: 2
@@ -191,7 +199,7 @@ spec:
           failureThreshold: 3
         livenessProbe:
           httpGet:
-            path: /healthz
+            path: /livez
             port: http
           timeoutSeconds: 5
           periodSeconds: 20
@@ -212,6 +220,8 @@ spec:
       - name: data
         persistentVolumeClaim:
           claimName: main-data
+      - name: cache
+        emptyDir: {}
       - name: tmp
         emptyDir: {}
       nodeSelector:

@@ -156,11 +156,17 @@ spec:
           value: 'false'
         - name: UI_CONFIG_DISABLED
           value: 'true'
+        - name: GEOLITE_DB_PATH
+          value: /app/data/GeoLite2-City.mmdb
         - name: FROM_FILE
           valueFrom:
             configMapKeyRef:
               name: a
               key: b
+        - name: CLUSTER_ADDRESS
+          value: $(POD_IP)
+        - name: SESSION_DURATION
+          value: '60'
         ports:
         - name: http
           containerPort: 1411
@@ -168,6 +174,8 @@ spec:
         volumeMounts:
         - name: data
           mountPath: /app/data
+        - name: cache
+          mountPath: /app/cache
         - name: tmp
           mountPath: /tmp
         securityContext:
@@ -179,7 +187,7 @@ spec:
         terminationMessagePolicy: FallbackToLogsOnError
         startupProbe:
           httpGet:
-            path: /healthz
+            path: /livez
             port: http
           timeoutSeconds: 5
           periodSeconds: 2
@@ -193,7 +201,7 @@ spec:
           failureThreshold: 3
         livenessProbe:
           httpGet:
-            path: /healthz
+            path: /livez
             port: http
           timeoutSeconds: 5
           periodSeconds: 20
@@ -209,6 +217,8 @@ spec:
       - name: data
         persistentVolumeClaim:
           claimName: main-data
+      - name: cache
+        emptyDir: {}
       - name: tmp
         emptyDir: {}
   strategy:
