@@ -76,9 +76,74 @@ spec:
                     required:
                     - name
                     - key
+                  clientCredentials:
+                    type: object
+                    description: A client as which the operator authenticates, in place of an API key; needs Pocket-ID 3.0.
+                    properties:
+                      clientID:
+                        type: object
+                        description: The client's ID.
+                        properties:
+                          value:
+                            type: string
+                            description: The ID.
+                            minLength: 1
+                            maxLength: 128
+                          valueFrom:
+                            type: object
+                            description: Key of a Secret in the namespace of the instance.
+                            properties:
+                              name:
+                                type: string
+                                description: Name of the Secret.
+                                minLength: 1
+                                maxLength: 253
+                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                              key:
+                                type: string
+                                description: Key in its data.
+                                minLength: 1
+                                maxLength: 253
+                                pattern: ^[-._a-zA-Z0-9]+$
+                              optional:
+                                type: boolean
+                                description: Whether the Secret or the key may be missing, where the field allows it.
+                            required:
+                            - name
+                            - key
+                        x-kubernetes-validations:
+                        - rule: has(self.value) != has(self.valueFrom)
+                          message: exactly one of value and valueFrom must be set
+                      clientSecretRef:
+                        type: object
+                        description: Key of a Secret in the namespace of the instance that holds its secret.
+                        properties:
+                          name:
+                            type: string
+                            description: Name of the Secret.
+                            minLength: 1
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          key:
+                            type: string
+                            description: Key in its data.
+                            minLength: 1
+                            maxLength: 253
+                            pattern: ^[-._a-zA-Z0-9]+$
+                          optional:
+                            type: boolean
+                            description: Whether the Secret or the key may be missing, where the field allows it.
+                        required:
+                        - name
+                        - key
+                    required:
+                    - clientID
+                    - clientSecretRef
                 required:
                 - url
-                - apiKeySecretRef
+                x-kubernetes-validations:
+                - rule: has(self.apiKeySecretRef) != has(self.clientCredentials)
+                  message: exactly one of apiKeySecretRef and clientCredentials must be set
               encryptionKey:
                 type: object
                 description: Encryption key. Setting it makes the operator deploy the server.

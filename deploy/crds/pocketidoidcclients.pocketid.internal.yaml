@@ -43,9 +43,13 @@ spec:
                 description: 'Name that Pocket-ID shows; default: the name of the resource.'
                 minLength: 1
                 maxLength: 255
+              notes:
+                type: string
+                description: Notes for administrators. More than 150 characters need Pocket-ID 3.0.
+                maxLength: 5000
               description:
                 type: string
-                description: Description that Pocket-ID shows.
+                description: The name of notes in Pocket-ID 2. Set only one of them.
                 maxLength: 150
               instanceSelector:
                 type: object
@@ -180,6 +184,20 @@ spec:
                 type: boolean
                 description: Skips the consent screen.
                 default: false
+              deviceCodeEnabled:
+                type: boolean
+                description: Whether the device code flow is allowed; false needs Pocket-ID 3.0. If omitted, a stricter value
+                  in Pocket-ID stays.
+              tokenSigningAlg:
+                type: string
+                description: Algorithm that signs the tokens, such as RS256 or ES256; needs Pocket-ID 3.0. "" selects the
+                  server's default key, and absent leaves the choice in Pocket-ID alone.
+                maxLength: 32
+              claimMappingPolicyRef:
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                description: Not supported, and refused. A policy that was chosen in Pocket-ID stays.
+                x-kubernetes-map-type: atomic
               accessTokenDurationMinutes:
                 type: integer
                 format: int64
@@ -329,10 +347,14 @@ spec:
                   - rule: '!has(self.__namespace__) || has(self.name)'
                     message: namespace may only be set together with name
                     fieldPath: .namespace
-                description: Restricts the client to members of these groups, and of those that list it. [] opens it to all
-                  users while no group lists it. Omitting the field never opens a restricted client.
+                description: Restricts the client to members of these groups, and of those that list it. [] admits nobody
+                  until a group lists it. Omitting the field never opens a restricted client.
                 maxItems: 1024
                 x-kubernetes-list-type: atomic
+              allowAllUsers:
+                type: boolean
+                description: true opens a restricted client to all users while no group lists it. false admits only the members
+                  of its groups, even if it has none.
               apiAccess:
                 type: array
                 items:
@@ -497,6 +519,13 @@ spec:
                         maxLength: 253
                         pattern: ^[-._a-zA-Z0-9]+$
                         default: end_session_url
+                      revocationUrl:
+                        type: string
+                        description: Key that holds the token revocation endpoint; present from Pocket-ID 3.5.
+                        minLength: 1
+                        maxLength: 253
+                        pattern: ^[-._a-zA-Z0-9]+$
+                        default: revocation_url
                       resource:
                         type: string
                         description: Key that holds the audience of the only API; with `_<apiRef.name>` appended it holds
@@ -556,6 +585,16 @@ spec:
                     required:
                     - name
                     - key
+                  disabled:
+                    type: boolean
+                    description: Stops the provisioning; true needs Pocket-ID 3.0. If omitted, a disabled provider stays so.
+                  skipGroups:
+                    type: boolean
+                    description: Provisions only users; true needs Pocket-ID 3.2. If omitted, groups that are left out stay
+                      so.
+                  skipCertVerify:
+                    type: boolean
+                    description: Skips the check of the service's certificate; true needs Pocket-ID 3.0.
                 required:
                 - endpoint
               clientSecretRotation:
@@ -651,6 +690,16 @@ spec:
             - rule: has(self.clientID) == has(oldSelf.clientID) && (!has(self.clientID) || self.clientID == oldSelf.clientID)
               message: 'clientID is immutable: it cannot be added, removed or changed; delete and recreate the client instead'
               fieldPath: .clientID
+            - rule: '!has(self.description) || !has(self.notes)'
+              message: 'description and notes are one setting: keep only notes'
+              fieldPath: .description
+            - rule: '!has(self.allowAllUsers) || !self.allowAllUsers || !has(self.allowedUserGroups)'
+              message: 'allowAllUsers: true and allowedUserGroups contradict each other: remove one of them'
+              fieldPath: .allowAllUsers
+            - rule: '!has(self.claimMappingPolicyRef)'
+              message: 'claim mapping policies are not supported: remove claimMappingPolicyRef, and choose the client''s policy
+                in Pocket-ID, where it stays'
+              fieldPath: .claimMappingPolicyRef
             - rule: '!(has(self.clientSecretRotation) && self.clientSecretRotation.enabled) || !has(self.secret) || self.secret.storeClientSecret'
               message: clientSecretRotation cannot be enabled while secret.storeClientSecret is false
               fieldPath: .clientSecretRotation
@@ -965,7 +1014,11 @@ spec:
               groupsVanished:
                 type: boolean
                 description: True if the client has lost its last group. It stays restricted until a group lists it again,
-                  or spec.allowedUserGroups says who may use it.
+                  or the spec says who may use it.
+              openedByEmptyList:
+                type: boolean
+                description: 'True if `allowedUserGroups: []` opened the client under release 0.9 or earlier, and it is still
+                  open.'
               statedDefaults:
                 type: array
                 items:
@@ -1015,6 +1068,9 @@ spec:
               scimProviderID:
                 type: string
                 description: ID of the SCIM provider.
+              scimTokenVersion:
+                type: string
+                description: 'The SCIM token that the provider has: `<name>/<key>@<resourceVersion>`.'
               scimGeneration:
                 type: integer
                 format: int64

@@ -36,11 +36,15 @@ def test_lint_hints_at_a_similar_client(entry, paths):
 
 @pytest.mark.parametrize(
     ("before", "after", "paths"),
-    [([{"name": "staff"}], [], ["spec.allowedUserGroups"]), ([{"name": "staff"}], None, []), (None, [], [])],
+    [
+        ({"allowedUserGroups": [{"name": "staff"}]}, {"allowAllUsers": True}, ["spec.allowAllUsers"]),
+        ({"allowedUserGroups": [{"name": "staff"}]}, {"allowedUserGroups": []}, []),
+        ({"allowedUserGroups": [{"name": "staff"}]}, {}, []),
+        ({}, {"allowAllUsers": True}, []),
+    ],
 )
-def test_emptying_a_clients_groups_warns(before, after, paths):
-    def client(groups):
-        spec = {} if groups is None else {"allowedUserGroups": groups}
+def test_opening_a_client_warns(before, after, paths):
+    def client(spec):
         return resource("PocketIDOIDCClient", "apps", "payroll", **spec)
 
     assert warned(client(after), stored=[client(before)]) == paths

@@ -20,6 +20,11 @@ def of_resource(obj: JsonObject) -> Iterator[ChangedDefault]:
         effect = "the default is starttls, so a mail server without it gets no mail"
         yield ChangedDefault("spec.smtp.tls", effect, "tls: none")
 
+    is_only_empty_list = spec.get("allowedUserGroups") == [] and "allowAllUsers" not in spec
+    if obj["kind"] == "PocketIDOIDCClient" and is_only_empty_list:
+        effect = "an empty list now admits nobody, except on a client that it has already opened. Remove the line"
+        yield ChangedDefault("spec.allowedUserGroups", effect, "allowAllUsers: true", "0.9")
+
     is_deleted = (obj["metadata"].get("annotations") or {}).get(DELETE) == "true"
     if obj["kind"] == "PocketIDUser" and spec.get("deletionPolicy", "Retain") == "Retain" and not is_deleted:
         effect = "deleting the resource now disables the user, if Moorage created them"

@@ -19,9 +19,10 @@ class Setting:
     Args:
         attribute: its name in `Spec`.
         api_name: its name in Pocket-ID's API.
-        protects: turning it off, or raising it if it is a lifetime, weakens the client.
+        protects: its default is the weakest value, or a longer lifetime is weaker.
         feature: what the server must support, if older releases ignore the setting.
-        empty: the value that is sent when the spec has none.
+        empty: the value that is sent when the spec has none, and that a server without the setting implies.
+        kept_if_omitted: nothing is sent when the spec has none.
         standard_only: a metadata document defines it for the clients that have one.
     """
 
@@ -31,6 +32,7 @@ class Setting:
     feature: Feature | None = None
     empty: Any = None
     standard_only: bool = False
+    kept_if_omitted: bool = False
 
     @property
     def field(self) -> str:
@@ -45,12 +47,24 @@ class Setting:
         declared = getattr(spec, self.attribute)
         return self.empty if declared is None else declared
 
+    def is_managed(self, spec: Spec) -> bool:
+        return not self.kept_if_omitted or getattr(spec, self.attribute) is not None
+
+    def is_stricter(self, value: object, other: object) -> bool:
+        """Whether only `value` has the protection, or is the shorter lifetime."""
+        if isinstance(self.default, bool):
+            protected = not self.default
+            return value is protected and other is not protected
+        return isinstance(value, int) and isinstance(other, int) and 0 < value < other
+
 
 SETTINGS: Final = (
     Setting("launch_url", "launchURL"),
     Setting("requires_reauthentication", "requiresReauthentication", protects=True),
     Setting("requires_pushed_authorization_requests", "requiresPushedAuthorizationRequests", protects=True),
     Setting("skip_consent", "skipConsent"),
+    Setting("device_code_enabled", "deviceCodeEnabled", protects=True, feature=Feature.DEVICE_CODE, empty=True),
+    Setting("token_signing_alg", "tokenSigningAlg", feature=Feature.TOKEN_SIGNING_ALG, empty="", kept_if_omitted=True),
     Setting("access_token_duration_minutes", "accessTokenDurationMinutes", protects=True),
     Setting("refresh_token_duration_minutes", "refreshTokenDurationMinutes", protects=True),
     Setting(
@@ -61,3 +75,5 @@ SETTINGS: Final = (
         standard_only=True,
     ),
 )
+PKCE: Final = Setting("pkce_enabled", "pkceEnabled")
+PROTECTIONS: Final = (PKCE, *(setting for setting in SETTINGS if setting.protects))

@@ -1,4 +1,4 @@
-"""Keep the namespaces that use an instance or API whose spec does not list them.
+"""Keep the access that a resource had before a release changed the meaning of its spec.
 
 Up to release 0.8, an omitted `allowedNamespaces` allowed all namespaces. The first status that has no
 `inheritedNamespaces` therefore records those in use. For a new resource there are none.
@@ -7,6 +7,8 @@ Up to release 0.8, an omitted `allowedNamespaces` allowed all namespaces. The fi
 from collections.abc import Callable, Iterable
 
 from moorage.core.meta import JsonObject, status_of
+
+from .types.oidcclient import PocketIDOIDCClient
 
 
 def recorded_namespaces(obj: JsonObject) -> list[str] | None:
@@ -36,3 +38,15 @@ def namespaces_to_record(obj: JsonObject, in_use: Callable[[], Iterable[str]]) -
 def _has_served(obj: JsonObject) -> bool:
     status = status_of(obj)
     return bool(status.get("url") or status.get("apiID"))
+
+
+def was_opened_by_empty_list(client: PocketIDOIDCClient) -> bool:
+    """Whether `allowedUserGroups: []` asked for an open client, as it did up to release 0.9.
+
+    A status of those releases has an instance, which pocket-id-operator's lacks, and no `openedByEmptyList`.
+    """
+    if client.spec.allowed_user_groups != () or client.spec.allow_all_users is not None:
+        return False
+
+    recorded = client.status.opened_by_empty_list
+    return client.status.instance is not None if recorded is None else recorded

@@ -31,7 +31,7 @@ from .instance.workload import pods, render
 from .instance.workload.children import LAST_INSTANCE
 from .instance.workload.decide import POST_START_RULES, STARTUP_RULES
 from .instance.workload.observe import referenced_secrets
-from .lifecycle.client_factory import data_text
+from .lifecycle.credentials import data_text
 from .types.instance import KEY_HASH, KIND, SETTINGS_HASH, PocketIDInstance
 
 PLACEHOLDER: Final = "made-by-the-operator"

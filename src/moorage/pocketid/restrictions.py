@@ -21,12 +21,14 @@ class Restriction(NamedTuple):
         name: identifies the setting in `status.statedDefaults`.
         path: its field, below `spec`.
         current, default: the values that keep and lift it, as a message shows them.
+        lifting_path: the field that lifts it, if that is another one.
     """
 
     name: str
     path: str
     current: str
     default: str
+    lifting_path: str = ""
 
     @classmethod
     def of(cls, path: str, current: object, default: object, name: str = "") -> Restriction:
@@ -67,7 +69,7 @@ class Consent:
 
     def message(self, kept: Collection[Restriction]) -> str:
         """Explain both ways to settle the difference."""
-        lifting = "; ".join(f"spec.{item.path}: {item.default}" for item in kept)
+        lifting = "; ".join(f"spec.{item.lifting_path or item.path}: {item.default}" for item in kept)
         how_to_lift = f"declare {lifting}"
         if any(item.name in self.stated for item in kept):
             how_to_lift = (

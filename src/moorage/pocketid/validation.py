@@ -5,7 +5,7 @@ The schema and CEL rules run here too, so that results are the same with an outd
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
-from typing import Any, Final
+from typing import Any
 
 from moorage.core.edits import Edit
 from moorage.core.invisible import has_controls, has_invisible
@@ -22,17 +22,6 @@ from .types.references import REPLACING, Claim
 
 type Check[R] = Callable[[R, Review], Iterable[Finding]]
 
-_UNRELEASED: Final = "it is pocket-id-operator's field for an unreleased Pocket-ID, newer than 2.19"
-_UNRELEASED_FIELDS: Final = {
-    "PocketIDInstance": {
-        "spec.external.clientCredentials": "use apiKeySecretRef",
-    },
-    "PocketIDOIDCClient": {
-        "spec.apiAccess.builtIn": "remove the entry",
-        "spec.notes": "remove it",
-    },
-}
-
 
 def admission[R: Resource](
     kind: Kind[R],
@@ -46,7 +35,7 @@ def admission[R: Resource](
         partial(with_defaults, kind),
         partial(validate, kind, checks),
         meets=conflict_keys,
-        unsupported={**unreleased_fields(kind.kind), **(unsupported or {})},
+        unsupported=unsupported or {},
     )
 
 
@@ -126,8 +115,3 @@ def duplicates(path: str, values: Iterable[tuple[str, Any]], what: str) -> Itera
         if value in first_paths:
             yield duplicate(f"{path}{below}", value, f"{what} {first_paths[value]} already")
         first_paths.setdefault(value, below.strip("."))
-
-
-def unreleased_fields(kind: str) -> dict[str, str]:
-    """Explain the fields that pocket-id-operator has for servers newer than any that Moorage supports."""
-    return {path: f"{_UNRELEASED}; {fix}" for path, fix in _UNRELEASED_FIELDS.get(kind, {}).items()}

@@ -259,7 +259,14 @@ class Client(PocketIDExample):
 
 class ClientWithOneGroup(Client):
     spec = {**APP, "allowedUserGroups": [{"name": "staff"}]}
-    widens = {"allowedUserGroups.0": "what remains is `allowedUserGroups: []`, the line that opens a client"}
+
+
+class ClientWithoutGroups(Client):
+    spec = {**APP, "allowedUserGroups": []}
+
+
+class ClientForNobody(Client):
+    spec = {**APP, "allowAllUsers": False}
 
 
 class ClientWithReauthentication(Client):
@@ -279,6 +286,8 @@ EXAMPLES = [
     Api,
     Client,
     ClientWithOneGroup,
+    ClientWithoutGroups,
+    ClientForNobody,
     ClientWithReauthentication,
     ClientWithPushedRequests,
 ]
@@ -307,6 +316,7 @@ _SECRET_KEYS = [
     "userinfoUrl",
     "jwksUrl",
     "endSessionUrl",
+    "revocationUrl",
     "resource",
     "scopes",
 ]
@@ -314,7 +324,8 @@ _SECRET_KEYS = [
 UNJUDGED = {
     instance.KIND.kind: {
         "It is required, or only says how the operator reaches a server that it does not change": """
-            external.url external.apiUrl external.apiKeySecretRef
+            external.url external.apiUrl external.apiKeySecretRef external.clientCredentials.clientID.value
+            external.clientCredentials.clientID.valueFrom external.clientCredentials.clientSecretRef
         """,
         "It is another source for a value that is judged": """
             encryptionKey.valueFrom encryptionKey.generate databaseUrl.valueFrom
@@ -402,7 +413,7 @@ UNJUDGED = {
     oidcclient.KIND.kind: {
         **_LABELS,
         "It is only displayed": """
-            name description launchUrl logoUrl darkLogoUrl logo.autoGenerate logo.nameOverride logo.logoUrl
+            name notes description launchUrl logoUrl darkLogoUrl logo.autoGenerate logo.nameOverride logo.logoUrl
             logo.darkLogoUrl
         """,
         "It is another form of an entry that is judged": """
@@ -413,6 +424,11 @@ UNJUDGED = {
             apiAccess.delegatedPermissions apiAccess.delegatedAccess
         """,
         "The fake calls no application": "logoutCallbackUrls backchannelLogoutUrl scim.endpoint scim.tokenSecretRef",
+        "Omitting it keeps the server's stricter value, which oidcclient/test_version_3.py checks": """
+            deviceCodeEnabled tokenSigningAlg scim.disabled scim.skipGroups
+        """,
+        "Its default is the stricter value": "scim.skipCertVerify",
+        "It is refused": "claimMappingPolicyRef",
         "The test's browser gives its consent, which the default asks for": "skipConsent",
         "Only the passing of time shows it. oidcclient/test_restrictions.py checks it": "refreshTokenDurationMinutes",
         "It decides where and when the client's own secret is stored or replaced": " ".join(

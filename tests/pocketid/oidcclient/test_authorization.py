@@ -75,7 +75,7 @@ async def test_tenant_cannot_adopt_an_existing_client(env: Harness, spec: JsonOb
 async def test_admin_namespace_can_adopt_an_existing_client(env: Harness, spec: JsonObject) -> None:
     add_server_client(env, "payroll", isGroupRestricted=True)
     await set_admin_namespaces(env, TENANT.namespace)
-    found = await create_tenant_client(env, allowedUserGroups=[], **spec)
+    found = await create_tenant_client(env, allowAllUsers=True, **spec)
     assert ready_status(found) == "True/Reconciled"
     assert found["status"]["clientID"] == "payroll"
     assert await tenant_secret_works(env)
@@ -252,7 +252,7 @@ async def test_id_recorded_through_a_non_admin_instance_proves_nothing(
     assert ready_status(await reconcile_tenant(env)) == "False/NotPermitted"
     assert client.settings["isGroupRestricted"] is True
     assert env.server_writes() == []
-    await env.create(clientID="payroll", allowedUserGroups=[], instanceSelector={"matchLabels": {"team": "a"}})
+    await env.create(clientID="payroll", allowAllUsers=True, instanceSelector={"matchLabels": {"team": "a"}})
     await env.settle()
     assert (await env.ready_status())[0] == "True/Reconciled"
     await env.verified_secret()
@@ -267,7 +267,7 @@ async def test_id_recorded_through_a_tenants_instance_does_not_allow_adoption(
     client = add_server_client(env, "payroll", isGroupRestricted=True)
     await create_own_instance(env, TENANT.namespace, env.url, env.fake, team="own")
     found = await create_tenant_client(
-        env, clientID="payroll", allowedUserGroups=[], instanceSelector={"matchLabels": {"team": "own"}}
+        env, clientID="payroll", allowAllUsers=True, instanceSelector={"matchLabels": {"team": "own"}}
     )
     assert found["status"]["clientID"] == "payroll"
     client.settings["isGroupRestricted"] = True

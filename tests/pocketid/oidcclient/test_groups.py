@@ -68,9 +68,9 @@ async def test_client_without_its_last_group_admits_nobody_until_it_is_opened(en
 
     reason, message = await env.ready_status()
     assert reason == "False/UserGroupNotFound"
-    assert "allowedUserGroups: []" in message
+    assert "allowAllUsers: true" in message
 
-    await env.edit(allowedUserGroups=[])
+    await env.edit(allowAllUsers=True)
     await env.settle()
     assert group_restriction(env) == (False, set())
     assert [event.type for event in env.events if event.reason == "ClientOpened"] == ["Warning"]
@@ -118,7 +118,7 @@ async def test_deleting_a_listing_group_keeps_the_restriction(env: Harness) -> N
     assert group_restriction(env) == (True, {other})
     assert "groupsVanished" not in await env.status()
     await env.client.delete(USER_GROUP.resource, Key(NAMESPACE, "people"))
-    await env.edit(allowedUserGroups=[])
+    await env.edit(allowAllUsers=True)
     await env.settle()
     assert group_restriction(env) == (False, set())
     assert (await env.ready_status())[0] == "True/Reconciled"

@@ -66,7 +66,7 @@ async def test_unready_group_still_restricts_the_client(env: Harness, clock: Sim
 async def unlisted(env: Harness, clock: SimulatedClock) -> None:
     """Remove the client from its only group while its own spec would open it, and advance three seconds."""
     staff = await env.create_group("staff", clients=("wiki",))
-    await env.edit(allowedUserGroups=[])
+    await env.edit(allowAllUsers=True)
     await clock.run(5)
     await env.client.patch(USER_GROUP.resource, Key(NAMESPACE, "staff"), {"spec": {"allowedOIDCClients": None}})
     await clock.run(3)

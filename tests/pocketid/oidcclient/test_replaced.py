@@ -77,7 +77,7 @@ async def test_tenant_cannot_adopt_a_replaced_client(
 
 @each_mode
 async def test_trusted_namespace_adopts_a_replaced_client(tenant_env: Harness, spec: JsonObject) -> None:
-    await create_with_id(tenant_env, KEY, allowedUserGroups=[], **spec)
+    await create_with_id(tenant_env, KEY, allowAllUsers=True, **spec)
     replace_on_server(tenant_env, THEIRS)
     await tenant_env.settle()
     assert (await tenant_env.ready_status())[0] == "True/Reconciled"

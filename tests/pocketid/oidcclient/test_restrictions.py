@@ -97,7 +97,7 @@ async def test_groups_set_in_pocket_id_stay_until_the_client_is_opened(tenant_en
         assert await settled(env, "description") == (description, "False/RestrictionKept")
         assert group_restriction(env) == (True, {admins})
 
-    await env.edit(allowedUserGroups=[])
+    await env.edit(allowAllUsers=True)
     assert await settled(env, "isGroupRestricted") == (False, "True/Reconciled")
 
 

@@ -29,7 +29,7 @@ async def test_adoption_waits_until_the_settings_are_declared(env: Harness, spec
         assert all(f"spec.{name}" in message for name in (*STRICT, "allowedUserGroups"))
     assert (env.server_client().settings, await env.credentials()) == (before, {})
     assert "ClientAdopted" not in [event.reason for event in env.events]
-    await env.edit(allowedUserGroups=[], **STRICT)
+    await env.edit(allowAllUsers=True, **STRICT)
     await env.settle()
     assert (await env.ready_status())[0] == "True/Reconciled"
     await env.edit(pkceEnabled=False)

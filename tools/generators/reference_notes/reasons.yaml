@@ -190,6 +190,7 @@ Progress and events of Pocket-ID and delegation:
   EncryptionKeyHeld: Moorage has stored the server's encryption key. Back up the Secret that the event names.
   APIKeyReplaced: The instance's Secret had no usable API key, so Moorage generated another.
   ObjectsLeft: The instance was deleted, so Moorage can no longer delete the listed objects from the server. Delete them there yourself.
+  MissingScopes: The instance's API key or client cannot change users, groups or APIs. Give it the listed scopes if you declare such objects.
   IssuerMismatch: The server's issuer differs from the one in the clients' Secrets, so applications reject its tokens. Make `external.url` match it.
   AwaitingFirstUser: The deployed server has no user, so its first visitor would become administrator. [Declare one](../guides/pocketid-instance.md#create-an-administrator).
   NamespacesNotListed: Other namespaces use the instance or API without [being listed](pocketid.md#share-an-instance), and keep working. Add the line in the message to the manifest.
@@ -219,6 +220,8 @@ Progress and events of Pocket-ID and delegation:
   LogoRefused: Pocket-ID refused a logo's URL, which Moorage does not try again for a day. Correct the URL.
   LogoDeleted: Moorage has removed a logo of the client.
   ScimProviderCreated, ScimProviderUpdated, ScimProviderDeleted: Moorage made this change to the client's SCIM provider.
+  ClientLeftOpen: "`allowedUserGroups: []` opened the client under release 0.9 or earlier, and it stays open. Replace the line with `allowAllUsers: true` or `false`."
+  InsecureCallbackURL: Pocket-ID 3 refuses a login that returns to a plain `http` URL outside loopback. Use `https`, or allow such URLs on the server.
   NoCallbackURL: The new client has no callback URL. Set `callbackUrls`.
   Registered: The client in the delegation service matches the manifest.
   ServiceResponds: The delegation service is ready.

@@ -20,10 +20,6 @@ TOKEN: Final = "token"  # noqa: S105 - name of a data key
 
 
 def client_draft(client: Client, name: str, inventory: Inventory, refs: Refs) -> Draft | Undeclarable:
-    if client.is_group_restricted and not client.groups:
-        return Undeclarable(
-            "it is restricted but has no groups, which a manifest cannot express; give it a group first"
-        )
     grants = [item for item in inventory.grants.get(client.id, ()) if item.access.grants_anything]
     lost = sorted(item.api.resource for item in grants if (API.kind, item.api.id) not in refs)
     if lost:
@@ -34,11 +30,8 @@ def client_draft(client: Client, name: str, inventory: Inventory, refs: Refs) ->
         "clientID": client.id,
         **({} if client.client_type == CIMD else _own(client, name)),
         **_settings(client),
-        **omit_empty(
-            allowedUserGroups=_groups(client.groups or (), refs) if client.is_group_restricted else None,
-            apiAccess=_accesses(grants, refs),
-            scim=_scim(provider, token),
-        ),
+        **({"allowedUserGroups": _groups(client.groups or (), refs)} if client.is_group_restricted else {}),
+        **omit_empty(apiAccess=_accesses(grants, refs), scim=_scim(provider, token)),
         "logo": {"autoGenerate": False},
         "deletionPolicy": "Retain",
     }
@@ -47,7 +40,7 @@ def client_draft(client: Client, name: str, inventory: Inventory, refs: Refs) ->
 
 def _settings(client: Client) -> JsonObject:
     """Return the settings that also apply to metadata-document clients."""
-    return omit_empty(description=client.raw.get("notes")) | _plain_settings(client, standard_only=False)
+    return omit_empty(notes=client.raw.get("notes")) | _plain_settings(client, standard_only=False)
 
 
 def _plain_settings(client: Client, *, standard_only: bool) -> JsonObject:
@@ -113,7 +106,7 @@ def _access(grant: Grant) -> JsonObject:
 
 
 def _token(provider: ScimProvider | None, name: str) -> RequiredSecret | None:
-    if provider is None or not provider.token:
+    if provider is None or not provider.is_authenticated:
         return None
     return RequiredSecret(f"{name}-scim", TOKEN, f"the bearer token of {provider.endpoint}")
 
@@ -122,4 +115,10 @@ def _scim(provider: ScimProvider | None, token: RequiredSecret | None) -> JsonOb
     if provider is None:
         return None
     ref = {"name": token.secret, "key": token.key} if token else None
-    return omit_empty(endpoint=provider.endpoint, tokenSecretRef=ref)
+    return omit_empty(
+        endpoint=provider.endpoint,
+        tokenSecretRef=ref,
+        disabled=provider.disabled,
+        skipGroups=provider.skip_groups,
+        skipCertVerify=provider.skip_cert_verify,
+    )

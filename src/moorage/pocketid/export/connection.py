@@ -4,7 +4,7 @@ The API key never appears in arguments or messages.
 """
 
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
@@ -17,7 +17,8 @@ from moorage.http.resolver import ServiceResolver
 from moorage.http.sessions import Sessions
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import SECRETS, SERVICES
-from moorage.pocketid.lifecycle.client_factory import data_text, instance_info, key_source
+from moorage.pocketid.lifecycle.client_factory import instance_info
+from moorage.pocketid.lifecycle.credentials import ClientUnavailable, credential_of, credential_secrets
 from moorage.pocketid.rest.client import PocketID
 from moorage.pocketid.rest.errors import Forbidden, PocketIDError, Unauthorized
 from moorage.pocketid.rest.requests import Server
@@ -78,18 +79,20 @@ async def choose_instance(client: Client, name: str | None, namespace: str) -> J
 
 
 async def connection_from_instance(client: Client, instance: JsonObject) -> Connection:
-    info, (source, name) = instance_info(instance), key_source(instance)
+    info = instance_info(instance)
     what = f"PocketIDInstance {info.key}"
     if not info.url:
         raise ExternalError(what, "the address of its server is not known yet", f"It says: {info.why}")
-    try:
-        secret = await client.get(SECRETS, source)
-    except NotFound:
-        secret = {}
-    key = data_text(secret, name)
-    if not key:
-        raise ExternalError(what, f"Secret {source} has no API key under {name}", "Create it, or fix the reference")
-    return Connection(Server(info.url, SecretText(key)), await _service_ip(client, info.url))
+
+    secrets = {}
+    for source in credential_secrets(instance):
+        with suppress(NotFound):
+            secrets[source] = await client.get(SECRETS, source)
+
+    credential = credential_of(instance, secrets.get)
+    if isinstance(credential, ClientUnavailable):
+        raise ExternalError(what, credential.why, "Create it, or fix the reference")
+    return Connection(Server(info.url, credential), await _service_ip(client, info.url))
 
 
 async def _service_ip(client: Client, url: str) -> str:
@@ -124,5 +127,5 @@ def _remedy(error: PocketIDError) -> str:
     if isinstance(error, Unauthorized):
         return "Check that the API key belongs to this server and is still valid"
     if isinstance(error, Forbidden):
-        return "The API key must be an administrator's"
+        return "Use an administrator's API key that may read clients, users, groups and APIs"
     return "Check the address, and that the server runs"

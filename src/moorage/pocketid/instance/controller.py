@@ -11,7 +11,7 @@ from moorage.core.meta import JsonObject, Key
 from moorage.core.outcome import Outcome
 from moorage.kube.resources import DEPLOYMENTS, PVCS, SECRETS, SERVICES
 from moorage.pocketid import metrics
-from moorage.pocketid.lifecycle.client_factory import key_source
+from moorage.pocketid.lifecycle.credentials import credential_secrets
 from moorage.pocketid.types.instance import FINALIZER, KIND
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.orphans import Orphans
@@ -41,7 +41,7 @@ BY_CLAIM: Final = "pocketid-instance-by-claim"
 
 def _secrets_of(instance: JsonObject) -> Iterable[str]:
     if (instance["spec"].get("external")) is not None:
-        yield str(key_source(instance)[0])
+        yield from map(str, credential_secrets(instance))
         return
     parsed = KIND.parse(instance)
     yield from (

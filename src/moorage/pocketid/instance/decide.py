@@ -4,7 +4,6 @@ from collections.abc import Callable, Iterator
 from typing import Final, cast
 
 from moorage.core.outcome import Done, Outcome, Waiting
-from moorage.pocketid.types.instance import KEY_TOKEN
 from moorage.runtime.rules import first_result
 from moorage.runtime.spec import Finalized
 
@@ -69,23 +68,10 @@ def server_responds(state: InstanceState) -> Decision:
         case ProbeFailure(FailureKind.UNREACHABLE, message, after):
             return Waiting("Unreachable", message, after=after, keep=True)  # rate limited, not down
         case ProbeFailure(FailureKind.FORBIDDEN, message, _):
-            return Waiting("NotAdministrator", _not_administrator(state, message), after=REFUSED_POLL)
+            return Waiting("NotAdministrator", message, after=REFUSED_POLL)
         case ProbeFailure(_, message, _):
             return Waiting("APIClientError", message, after=REFUSED_POLL)
     return None
-
-
-def _not_administrator(state: InstanceState, message: str) -> str:
-    external = state.instance.spec.external
-    name = (
-        external.api_key_secret_ref.name if external is not None else state.instance.status.static_api_key_secret_name
-    )
-    key = external.api_key_secret_ref.key if external is not None else KEY_TOKEN
-    return (
-        f'the API key in Secret {state.instance.metadata.namespace}/{name}, key "{key}", is valid but cannot'
-        " list clients, so its owner is not an administrator: use an administrator's API key, or promote its"
-        f" owner in Pocket-ID ({message})"
-    )
 
 
 def version_is_supported(state: InstanceState) -> Decision:

@@ -5,7 +5,7 @@ from typing import Final
 
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.lifecycle.client_factory import key_source
+from moorage.pocketid.lifecycle.credentials import key_source
 from moorage.pocketid.types.api import KIND as API
 from moorage.pocketid.types.instance import KEY_FINALIZER, KIND
 from moorage.pocketid.types.oidcclient import KIND as CLIENT

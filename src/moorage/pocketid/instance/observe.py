@@ -1,27 +1,31 @@
-"""Observe an instance. Reading the version validates its API key; listing clients proves it is an administrator's."""
+"""Observe an instance. Reading the version validates its credential, and further requests prove its rights."""
 
 from collections import Counter
+from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Final
 
 from moorage.core.meta import JsonObject, Key, key_of, status_of
 from moorage.pocketid import metrics
 from moorage.pocketid.lifecycle.client_factory import (
-    ClientUnavailable,
     ServerCache,
     build_client,
     instance_info,
     prune_caches,
     server_cache,
 )
+from moorage.pocketid.lifecycle.credentials import ClientUnavailable, key_source
 from moorage.pocketid.migrations import namespaces_to_record
-from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.client import CLIENTS_WRITE, NEEDED_SCOPES, PocketID
 from moorage.pocketid.rest.errors import (
     Forbidden,
     InvalidResponse,
+    ListChanged,
+    ListTooLarge,
     PocketIDError,
     RateLimited,
     ServerFailed,
+    TooLarge,
     Unreachable,
 )
 from moorage.pocketid.rest.version import Version
@@ -39,7 +43,7 @@ from .workload.observe import children, missing_right, with_inventory
 from .workload.pods import tls_secret_name
 from .workload.render import address
 
-_ISSUER_TTL: Final = timedelta(hours=1)
+_CHECK_TTL: Final = timedelta(hours=1)
 
 
 async def observe(ctx: ReconcileContext, key: Key) -> InstanceState | None:
@@ -74,6 +78,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> InstanceState | None:
         keys_for(ctx, obj),
         size_warning=oversized_clients_warning(ctx, obj),
         issuer_warning=await _issuer_warning(ctx, obj) if responds and is_external else "",
+        scope_warning=_scope_warning(ctx, obj) if responds and is_external else "",
         inherited_namespaces=tuple(inherited),
         namespace_warning=unlisted_warning(obj, inherited),
         has_users=await _has_users(ctx, obj) if responds and not is_external else None,
@@ -96,7 +101,7 @@ async def _observe_server(ctx: ReconcileContext, obj: JsonObject) -> tuple[str, 
     client = build_client(ctx, obj)
     if isinstance(client, ClientUnavailable):
         return client.why, None
-    return "", await _probe(client, server_cache(ctx, client.url), ctx.now())
+    return "", await _probe(client, server_cache(ctx, client.url), obj, ctx.now())
 
 
 async def _issuer_warning(ctx: ReconcileContext, obj: JsonObject) -> str:
@@ -106,7 +111,7 @@ async def _issuer_warning(ctx: ReconcileContext, obj: JsonObject) -> str:
     if isinstance(client, ClientUnavailable):
         return ""
     checked = server_cache(ctx, client.url).issuers_checked
-    if expected in checked and ctx.now() < checked[expected] + _ISSUER_TTL:
+    if expected in checked and ctx.now() < checked[expected] + _CHECK_TTL:
         return ""
     try:
         issuer = await client.get_issuer()
@@ -121,10 +126,14 @@ async def _issuer_warning(ctx: ReconcileContext, obj: JsonObject) -> str:
     )
 
 
-async def _probe(client: PocketID, cache: ServerCache, now: datetime) -> ProbeResult:
+async def _probe(client: PocketID, cache: ServerCache, instance: JsonObject, now: datetime) -> ProbeResult:
     try:
         version = await client.get_current_version()
-        return await _check_admin_access(client, cache, now) or version if version.is_supported else version
+        if not version.is_supported:
+            return version
+
+        cache.note_version(version)
+        return await _check_admin_access(client, cache, instance, now) or version
     except RateLimited as error:
         return ProbeFailure(FailureKind.UNREACHABLE, str(error), error.wait)
     except (Unreachable, ServerFailed) as error:
@@ -133,15 +142,54 @@ async def _probe(client: PocketID, cache: ServerCache, now: datetime) -> ProbeRe
         return ProbeFailure(FailureKind.REFUSED, str(error))
 
 
-async def _check_admin_access(client: PocketID, cache: ServerCache, now: datetime) -> ProbeFailure | None:
-    """Require an administrator's key. Otherwise any user of a server could create a Ready instance for it."""
+async def _check_admin_access(
+    client: PocketID, cache: ServerCache, instance: JsonObject, now: datetime
+) -> ProbeFailure | None:
+    """Require the right to change clients. Otherwise any user of a server could create a Ready instance for it."""
     try:
-        await cache.clients.get(client.reader, client.outline_oidc_clients, now, settings().resync)
+        with suppress(TooLarge, ListTooLarge, ListChanged):  # access was granted, and the clients report these
+            await cache.clients.get(client.reader, client.outline_oidc_clients, now, settings().resync)
     except Forbidden as error:
-        return ProbeFailure(FailureKind.FORBIDDEN, str(error))
-    except InvalidResponse:
-        return None  # access was granted; the clients report an oversized list
+        return _not_administrator(client, instance, f"list clients ({error})")
+    except InvalidResponse as error:
+        remedy = "if a proxy blocks the admin API, set spec.external.apiUrl to an address that reaches it"
+        return ProbeFailure(FailureKind.REFUSED, f"{error}; {remedy}")
+
+    if instance["spec"].get("external") is None:
+        return None  # a deployed server's static key has every scope
+    if CLIENTS_WRITE in await _missing_scopes(client, cache, now):
+        return _not_administrator(client, instance, f"change clients, because it lacks the scope {CLIENTS_WRITE}")
     return None
+
+
+async def _missing_scopes(client: PocketID, cache: ServerCache, now: datetime) -> tuple[str, ...]:
+    missing, checked_at = cache.scopes_checked.get(client.reader, ((), None))
+    if checked_at is None or now >= checked_at + _CHECK_TTL or CLIENTS_WRITE in missing:
+        if missing:
+            client.forget_token()
+        missing = await client.missing_write_scopes()
+        cache.scopes_checked[client.reader] = missing, now
+    return missing
+
+
+def _not_administrator(client: PocketID, instance: JsonObject, action: str) -> ProbeFailure:
+    client.forget_token()  # the next attempt should see the scopes that are granted meanwhile
+    secret, name = key_source(instance)
+    message = (
+        f'the credential in Secret {secret}, key "{name}", is valid but cannot {action}. Use an administrator\'s API'
+        f" key. On Pocket-ID 3, the key or client needs the scopes {', '.join(NEEDED_SCOPES)}"
+    )
+    return ProbeFailure(FailureKind.FORBIDDEN, message)
+
+
+def _scope_warning(ctx: ReconcileContext, instance: JsonObject) -> str:
+    """A credential may be limited to clients, so other missing scopes leave the instance Ready."""
+    client = build_client(ctx, instance)
+    if isinstance(client, ClientUnavailable):
+        return ""
+
+    missing, _ = server_cache(ctx, client.url).scopes_checked.get(client.reader, ((), None))
+    return f"without the scopes {', '.join(missing)}, no change of those objects can be applied" if missing else ""
 
 
 def oversized_clients_warning(ctx: ReconcileContext, instance: JsonObject) -> str:

@@ -39,6 +39,7 @@ _QUIET: Final = frozenset({"Progressing"})
 EVENTS: Final = (
     "ServerAttached", "ServerDeployed", "ServerUpgraded", "EncryptionKeyHeld", "APIKeyReplaced", "TooManySteps",
     "ObjectsLeft", "IssuerMismatch", "HTTPRouteNotAccepted", "AwaitingFirstUser", NAMESPACES_NOT_LISTED,
+    "MissingScopes",
     *(reason for reason in REASONS[READY] if reason not in (*_QUIET, "Ready", "Deleting")),
 )  # fmt: skip
 """Event reasons, for the generated reference."""
@@ -48,6 +49,7 @@ _SERVER: Final = "Server"
 def report(state: InstanceState, outcome: Outcome) -> Report:
     result = with_warning(_readiness(state, outcome), NAMESPACES_NOT_LISTED, state.namespace_warning)
     result = with_warning(result, "AwaitingFirstUser", _first_user_warning(state))
+    result = with_warning(result, "MissingScopes", state.scope_warning)
 
     held = held_change_of(state, state.deployed) if state.deployed else None
     return replace(result, checks=checks_of(state), held=held)

@@ -64,7 +64,7 @@ class FailureKind(Enum):
     REFUSED = "APIClientError"
     """The request was rejected and needs user action."""
     FORBIDDEN = "NotAdministrator"
-    """The key is valid but is not an administrator's."""
+    """The credential is valid but may not manage clients."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -182,6 +182,7 @@ class InstanceState:
     keys: KeySecrets = KeySecrets()
     size_warning: str = ""
     issuer_warning: str = ""
+    scope_warning: str = ""
     inherited_namespaces: tuple[str, ...] = ()
     namespace_warning: str = ""
     has_users: bool | None = None

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, replace
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Waiting
 from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.version import Feature, Support
 from moorage.pocketid.tenancy.namespaces import trusts
 from moorage.pocketid.tenancy.selection import NotSelected, bound_instance, select, withdrawn_from
 from moorage.pocketid.types.api import PocketIDAPI
@@ -16,7 +17,8 @@ from moorage.pocketid.types.user import PocketIDUser
 from moorage.pocketid.types.usergroup import PocketIDUserGroup
 from moorage.runtime.context import ReconcileContext
 
-from .client_factory import ClientUnavailable, InstanceInfo, build_client, instance_info
+from .client_factory import InstanceInfo, build_client, instance_info
+from .credentials import ClientUnavailable
 
 type Dependent = PocketIDOIDCClient | PocketIDUser | PocketIDUserGroup | PocketIDAPI
 
@@ -61,6 +63,11 @@ class InstanceBinding:
     def retains_objects(self) -> bool:
         """Whether the instance is annotated to keep all its objects in Pocket-ID."""
         return self.info is not None and self.info.retains_objects
+
+    def certainly_supports(self, feature: Feature) -> bool:
+        """Whether the server reports a release that has the feature."""
+        version = self.info.version if self.info else None
+        return version is not None and version.supports(feature) is Support.YES
 
     def require_selected(self, resync: float) -> Waiting | None:
         return Waiting(self.selection_reason, self.selection_error, after=resync) if self.selection_error else None

@@ -12,8 +12,6 @@ from moorage.core.edits import CHANGE_HELD_BACK
 from moorage.core.health import Verdict, health_of
 from moorage.core.meta import JsonObject, Key, annotations_of, controller_of, is_terminating, key_of, status_of, text_at
 from moorage.core.pending_edits import without_notice
-from moorage.core.secret import SecretText
-from moorage.core.secret_data import secret_bytes
 from moorage.http.sessions import Sessions
 from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
@@ -27,11 +25,12 @@ from moorage.pocketid.rest.requests import Server
 from moorage.pocketid.rest.rows import keep_truncated
 from moorage.pocketid.rest.version import UNSUPPORTED_TTL, Feature, Support, Version
 from moorage.pocketid.tenancy.selection import declared_issuer, external_address, status_is_current
-from moorage.pocketid.types.instance import KEY_SUFFIX, KEY_TOKEN
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.named_objects import named_objects
 from moorage.pocketid.types.references import LEAVE, READY
 from moorage.runtime.context import ReconcileContext
+
+from .credentials import ClientUnavailable, credential_of, data_text, key_source
 
 _A_DAY: Final = timedelta(days=1)
 _END: Final = "-----END CERTIFICATE-----"
@@ -65,11 +64,6 @@ class InstanceInfo:
 
 
 @dataclass(frozen=True, slots=True)
-class ClientUnavailable:
-    why: str
-
-
-@dataclass(frozen=True, slots=True)
 class NarrowedGrant:
     """A grant that the server reduced. It is not sent again before `until`."""
 
@@ -92,6 +86,7 @@ class ServerCache:
             excludes concurrent reconciles until the status is written. Add entries with `reserve`.
         pushed: digest of the last pushed secret, by UID. Digests of user-chosen values are never persisted.
         restricted: clients that had groups, by UID, and since when they have had none.
+        scopes_checked: the write scopes that each credential lacks, and when they were checked.
         issuers_checked: when each expected issuer was last compared with the server's, and not found to differ.
     """
 
@@ -107,19 +102,31 @@ class ServerCache:
     pending_owners: dict[str, tuple[str, Key]] = field(default_factory=dict)
     pushed: dict[str, str] = field(default_factory=dict, repr=False)
     restricted: dict[str, datetime | None] = field(default_factory=dict)
+    scopes_checked: dict[str, tuple[tuple[str, ...], datetime]] = field(default_factory=dict)
     issuers_checked: dict[str, datetime] = field(default_factory=dict)
     scale: ServerUsage = field(default_factory=lambda: MemoryBudget().of(""), repr=False)
     shared: SharedState = field(default_factory=SharedState, repr=False)
     _claims_by_uid: dict[str, set[str]] = field(default_factory=dict, init=False, repr=False)
+
+    def note_version(self, version: Version | None) -> None:
+        """Forget what an earlier version answered, since an upgrade also migrates the data."""
+        if version in (None, self.version):
+            return
+
+        if self.version is not None:
+            for listing in self.listings:
+                listing.expire()
+            self.scopes_checked.clear()
+            self.narrowed.clear()
+        self.unsupported.clear()
+        self.version = version
 
     def unsupported_features(self, version: Version | None, now: datetime) -> dict[Feature, datetime]:
         """Return the ignored features. A new version resets them; entries that contradict the version expire.
 
         Pass only the version of a Ready instance, since other instances know nothing about the server.
         """
-        if version not in (None, self.version):
-            self.version = version
-            self.unsupported.clear()
+        self.note_version(version)
         return {
             feature: since
             for feature, since in self.unsupported.items()
@@ -223,18 +230,6 @@ def _url(instance: JsonObject) -> str:
     return url.rstrip("/")
 
 
-def key_source(instance: JsonObject) -> tuple[Key, str]:
-    """Return the Secret and data key that hold the API key."""
-    external = instance["spec"].get("external")
-    name = instance["metadata"]["name"]
-    namespace = instance["metadata"]["namespace"]
-    if external is not None:
-        ref = external["apiKeySecretRef"]
-        return Key(namespace, ref["name"]), ref["key"]
-    stored = status_of(instance).get("staticApiKeySecretName")
-    return Key(namespace, stored or f"{name}{KEY_SUFFIX}"), KEY_TOKEN
-
-
 def protected_secret_error(ctx: ReconcileContext, secret: JsonObject) -> str:
     """Return an error message if an instance holds or names the Secret.
 
@@ -268,13 +263,9 @@ def build_client(ctx: ReconcileContext, instance: JsonObject) -> PocketID | Clie
     if not url:
         return ClientUnavailable("the address of the server is not known yet")
 
-    source, name = key_source(instance)
-    secret = ctx.cache.get(SECRETS, source)
-    if secret is None:
-        return ClientUnavailable(f"Secret {source} with the API key does not exist")
-    api_key = data_text(secret, name)
-    if not api_key:
-        return ClientUnavailable(f"the API key under key {name} of Secret {source} is missing, empty or not UTF-8 text")
+    credential = credential_of(instance, partial(ctx.cache.get, SECRETS))
+    if isinstance(credential, ClientUnavailable):
+        return credential
 
     certificate = _certificate(ctx, instance)
     own = _serves_tls(instance)
@@ -282,7 +273,7 @@ def build_client(ctx: ReconcileContext, instance: JsonObject) -> PocketID | Clie
         return ClientUnavailable("the Secret that spec.tls names holds no certificate under tls.crt")
 
     cache = server_cache(ctx, url)
-    server = Server(url, SecretText(api_key), certificate, own, _recorded_version(instance))
+    server = Server(url, credential, certificate, own, _recorded_version(instance))
     return PocketID(ctx.http.calls, server, metrics.record_request, cache.scale, cache.shared)
 
 
@@ -326,15 +317,3 @@ def _caches(ctx: ReconcileContext) -> ServerCaches:
     if ctx.http not in _CACHES:
         _CACHES[ctx.http] = ServerCaches(partial(ctx.cache.list, INSTANCE.resource))
     return _CACHES[ctx.http]
-
-
-def data_text(secret: JsonObject, name: str, *, whole: bool = False) -> str:
-    """Decode a Secret value without trailing newlines. A missing or undecodable value is empty.
-
-    With `whole`, keep newlines and replace invalid UTF-8.
-    """
-    try:
-        raw = secret_bytes(secret, name)
-        return raw.decode(errors="replace") if whole else raw.decode().rstrip("\r\n")
-    except UnicodeDecodeError:
-        return ""

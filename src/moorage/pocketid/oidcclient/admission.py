@@ -39,6 +39,7 @@ _DEFAULT_LINES: Final = {
     "jwks": "jwks: <issuer>/.well-known/jwks.json",
     "publicKeys": "jwks: <issuer>/.well-known/jwks.json",
 }
+SIGNING_ALGORITHMS: Final = ("RS256", "PS256", "ES256", "ES384", "ML-DSA-65", "ML-DSA-87")
 _KEY_LIMIT: Final = 253
 _ORDINARY_ID: Final = re.compile(r"[A-Za-z0-9._-]+")
 
@@ -170,15 +171,18 @@ def _redacted(text: str) -> str:
 def server_limits(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
     """Warn about values that Pocket-ID will refuse."""
     spec = client.spec
+    yield from lines("spec.notes", spec.notes)
     yield from lines("spec.description", spec.description)
+    if spec.token_signing_alg and spec.token_signing_alg not in SIGNING_ALGORITHMS:
+        yield f"spec.tokenSigningAlg: the server will refuse it; use one of {', '.join(SIGNING_ALGORITHMS)}"
     if not spec.is_document:
         path = "metadata.name" if spec.name is None else "spec.name"
         yield from limit(path, spec.name or client.metadata.name, NAME_LIMIT)
         yield from one_line("spec.name", spec.name)
         if spec.client_id and not _ORDINARY_ID.fullmatch(spec.client_id):
             yield (
-                "spec.clientID: Pocket-ID allows letters, digits, `.`, `_` and `-` only: the server will refuse it;"
-                " recreate this resource with another one"
+                "spec.clientID: before 3.6, Pocket-ID allows letters, digits, `.`, `_` and `-` only: such a server"
+                " will refuse it; recreate this resource with another one"
             )
 
 
@@ -352,11 +356,10 @@ def requests(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
         yield f"metadata.annotations[{ROTATE}]: has no effect while {why}"
 
 
-def emptied_groups(client: PocketIDOIDCClient, review: Review) -> Iterator[Finding]:
-    """Warn about `[]` in place of a list, which is also what a tool leaves after removing the last entry."""
+def opening(client: PocketIDOIDCClient, review: Review) -> Iterator[Finding]:
     had_groups = review.old is not None and value_at(review.old, "spec", "allowedUserGroups")
-    if had_groups and client.spec.allowed_user_groups == ():
-        yield "spec.allowedUserGroups: [] opens the client to all users; to admit nobody, omit the field"
+    if had_groups and client.spec.allow_all_users:
+        yield "spec.allowAllUsers: opens the client to all users, unless a group lists it"
 
 
 def siblings(client: PocketIDOIDCClient, review: Review) -> Iterator[Finding]:
@@ -407,8 +410,12 @@ CHECKS: Final[tuple[Check[PocketIDOIDCClient], ...]] = (
     lost_identity_lines,
     boolean_annotations(REGENERATE, REFRESH, ALLOW_WEAKER),
     requests,
-    emptied_groups,
+    opening,
     selector,
     siblings,
 )
-ADMISSION: Final = admission(KIND, CHECKS, conflict_keys)
+_UNSUPPORTED: Final = {
+    "spec.apiAccess.builtIn": "the built-in API is not supported: remove the entry, and grant it in Pocket-ID, where"
+    " the grant stays"
+}
+ADMISSION: Final = admission(KIND, CHECKS, conflict_keys, _UNSUPPORTED)

@@ -13,6 +13,7 @@ from .credentials import apply as apply_secret
 from .credentials.secrets import Generate
 from .features import apply as apply_features
 from .plans import (
+    EDITS,
     ChangeSecrets,
     DeleteClient,
     FetchClient,
@@ -33,6 +34,10 @@ async def apply(ctx: ReconcileContext, state: ClientState, plan: Plan) -> Client
         ctx.wrote()
     state = replace(state, done=(*state.done, plan))
     try:
+        if _needs_administration_check(state, plan):
+            state = await _with_administration_checked(state)
+            if state.is_administrative:
+                return state
         return await _perform(ctx, state, plan)
     except PocketIDError as error:
         if state.remote is not None and not isinstance(error, (RateLimited, Refused)):
@@ -46,6 +51,19 @@ async def apply(ctx: ReconcileContext, state: ClientState, plan: Plan) -> Client
         if plan.part is not plan.part.SECRET:
             raise
         return state.with_failure(plan, str(error), None)
+
+
+def _needs_administration_check(state: ClientState, plan: Plan) -> bool:
+    """Whether an untrusted namespace is about to edit a client. A withdrawn one only removes access."""
+    is_exempt = state.binding.trusted or state.binding.withdrawn or state.created
+    return isinstance(plan, EDITS) and not is_exempt and state.is_administrative is None
+
+
+async def _with_administration_checked(state: ClientState) -> ClientState:
+    """Ask only before an edit, so that an unchanged client costs no request."""
+    assert state.remote is not None
+    assert state.found is not None
+    return replace(state, is_administrative=await state.remote.may_use_built_in_api(state.found.id))
 
 
 def _error_message(state: ClientState, plan: Plan, error: PocketIDError) -> str:

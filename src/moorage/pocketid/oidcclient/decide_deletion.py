@@ -53,6 +53,9 @@ def finalize_without_deleting(state: ClientState) -> Decision:
     if state.held_back:
         message = f"client {id} belongs to PocketIDOIDCClient {state.conflict} and stays in Pocket-ID"
         return Finalized((*state.events, Event("Normal", "ClientRetained", message)))
+    if state.is_operators_client(id):
+        message = f"client {id} stays in Pocket-ID, because the instance authenticates as it"
+        return Finalized((*state.events, Event("Normal", "ClientRetained", message)))
     if message := state.binding.retention_message(
         f"client {id}", by_policy=state.client.spec.deletion_policy == "Retain"
     ):

@@ -6,7 +6,7 @@ Only the part of an edit that removes access is applied. Each part fails indepen
 from collections.abc import Iterator
 from typing import Any, Final
 
-from moorage.pocketid.client_settings import SETTINGS
+from moorage.pocketid.client_settings import PROTECTIONS
 from moorage.pocketid.rest.models import Access, Client
 
 from .features.decide import desired_access, revoke_undeclared_grants
@@ -16,7 +16,6 @@ from .registration.identities import same_identities
 from .rule import Decision, Rule, stop_on_failure
 from .state import ClientState
 
-_PROTECTIONS: Final = ("pkceEnabled", *(setting.api_name for setting in SETTINGS if setting.protects))
 _URL_LISTS: Final = ("callbackURLs", "logoutCallbackURLs")
 
 
@@ -51,15 +50,16 @@ def _stricter_settings(state: ClientState, client: Client) -> Iterator[tuple[str
     if state.groups.restricted and has_its_groups and not client.is_group_restricted:
         yield "isGroupRestricted", True
 
-    for name in _PROTECTIONS:
-        if name in desired and _is_stricter(desired[name], client.raw.get(name)):
+    for setting in PROTECTIONS:
+        name = setting.api_name
+        if name in desired and setting.is_stricter(desired[name], client.raw.get(name)):
             yield name, desired[name]
 
     for name in _URL_LISTS:
         urls = client.raw.get(name) or []
         kept_urls = [url for url in urls if name not in desired or url in desired[name]]
         if kept_urls != urls:
-            yield name, kept_urls
+            yield name, list(dict.fromkeys(kept_urls))
 
     if "credentials" in desired:
         declared = desired["credentials"]["federatedIdentities"]
@@ -67,13 +67,6 @@ def _stricter_settings(state: ClientState, client: Client) -> Iterator[tuple[str
         kept = [item for item in existing if any(same_identities([other], [item]) for other in declared)]
         if len(kept) < len(existing):
             yield "credentials", {"federatedIdentities": kept}
-
-
-def _is_stricter(desired: int, current: int | None) -> bool:
-    """Whether a protection is turned on, or a lifetime is shortened."""
-    if isinstance(desired, bool):
-        return desired and not current
-    return current is not None and desired < current
 
 
 def narrow_grants(state: ClientState) -> Decision:

@@ -9,6 +9,7 @@ from moorage.core.meta import Key
 from moorage.pocketid.lifecycle.binding import bind_instance
 from moorage.pocketid.lifecycle.client_factory import ServerCache, server_cache
 from moorage.pocketid.metrics import EXTERNAL_DELETIONS
+from moorage.pocketid.migrations import was_opened_by_empty_list
 from moorage.pocketid.rest.client import PocketID
 from moorage.pocketid.rest.models import Client
 from moorage.pocketid.settings import settings
@@ -103,6 +104,8 @@ async def _observe_server(ctx: ReconcileContext, state: ClientState, remote: Poc
         return state
 
     _reserve_until_recorded(state, found, cache)
+    if state.groups.closed and _stays_open(state, found):
+        state = replace(state, groups=replace(state.groups, closed=False, left_open=True))
     if state.groups.desired_for(found) not in (None, found.group_ids):
         state = replace(state, groups=await groups_of(ctx, state, cache, fresh=True))  # a write follows
 
@@ -110,6 +113,12 @@ async def _observe_server(ctx: ReconcileContext, state: ClientState, remote: Poc
     if pushed := cache.pushed.get(state.client.metadata.uid):
         state = replace(state, last_pushed=pushed)
     return with_secrets(state, found, cache.clock(remote, state.now))
+
+
+def _stays_open(state: ClientState, found: Client) -> bool:
+    """Whether `allowedUserGroups: []` opened this client under an earlier release, and still is all that it says."""
+    is_open = not found.is_group_restricted and not state.groups.listed_by
+    return is_open and state.is_recorded and was_opened_by_empty_list(state.client)
 
 
 def _reserve_until_recorded(state: ClientState, found: Client, cache: ServerCache) -> None:

@@ -9,7 +9,8 @@ from moorage.core.secret import SecretText
 from moorage.core.secret_data import decode_value
 from moorage.kube.errors import NotFound as NoObject
 from moorage.kube.resources import CONFIG_MAPS, SECRETS
-from moorage.pocketid.lifecycle.client_factory import InstanceInfo, data_text, protected_secret_error
+from moorage.pocketid.lifecycle.client_factory import InstanceInfo, protected_secret_error
+from moorage.pocketid.lifecycle.credentials import data_text
 from moorage.pocketid.rest.models import Access
 from moorage.pocketid.tenancy.namespaces import admits, allowing_line
 from moorage.pocketid.types.api import KIND as API

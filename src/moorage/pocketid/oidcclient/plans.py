@@ -1,5 +1,6 @@
 """Plans for a client. Each names its part, so that a failure stops only that part. No `repr` shows a secret."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import Enum
@@ -9,6 +10,7 @@ from moorage.core.meta import JsonObject, Key
 from moorage.core.secret import SecretText
 from moorage.pocketid.rest.models import Access
 from moorage.pocketid.rest.oidc_clients import Side
+from moorage.pocketid.rest.version import Feature
 
 from .credentials.secrets import Delete, Discard, Generate, Push
 
@@ -133,6 +135,7 @@ class DeleteLogo:
 class CreateScim:
     endpoint: str
     token: SecretText
+    flags: Mapping[Feature, bool] = field(default_factory=dict)
     part: Part = Part.SCIM
 
 
@@ -141,6 +144,7 @@ class UpdateScim:
     id: str
     endpoint: str
     token: SecretText
+    flags: Mapping[Feature, bool] = field(default_factory=dict)
     part: Part = Part.SCIM
 
 
@@ -231,3 +235,5 @@ Plan = (
 )
 
 NEEDS_FRESH_CLIENT: Final = (UpdateClient, SetGroups, PushLogo, DeleteLogo, ChangeSecrets)
+EDITS: Final = (*NEEDS_FRESH_CLIENT, CreateScim, UpdateScim, SetGrant)
+"""The plans that can give someone access to an existing client, or the client access to something."""

@@ -5,14 +5,15 @@ from typing import Any, Final
 
 from moorage.core import conditions
 from moorage.core.conditions import Condition
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, value_at
 from moorage.core.outcome import Failed, Outcome, Stalled, Waiting
 from moorage.core.timestamps import format_timestamp
-from moorage.pocketid.lifecycle.report import checks_of
+from moorage.pocketid.lifecycle.report import checks_of, with_warning
 from moorage.pocketid.lifecycle.state import BLOCKED
 from moorage.pocketid.oidcclient.registration.authorization import weakened_settings
-from moorage.pocketid.rest.models import CIMD, Client
+from moorage.pocketid.rest.models import CIMD, Client, is_insecure_callback
 from moorage.pocketid.rest.oidc_clients import Side
+from moorage.pocketid.rest.version import Feature
 from moorage.pocketid.types.client_status import MoveRecord
 from moorage.pocketid.types.references import READY
 from moorage.runtime.spec import Event, Report
@@ -50,12 +51,16 @@ EVENTS: Final = (
     "LogoRefused", "LogoDeleted", "ScimProviderCreated", "ScimProviderUpdated", "ScimProviderDeleted", "AccessGranted",
     "AccessRevoked", "Conflict", "NotPermitted", *(reason for reason in REASONS[READY] if reason.endswith("Error")),
     "UserGroupNotFound", "UnsupportedVersion", "ForeignSecret", "InstanceNotReady", "APIClientNotReady", "TooManySteps",
-    "AdoptionBlocked", "OpeningHeldBack", "NoCallbackURL", "RestrictionKept",
+    "AdoptionBlocked", "OpeningHeldBack", "NoCallbackURL", "RestrictionKept", "ClientLeftOpen", "InsecureCallbackURL",
 )  # fmt: skip
 """Event reasons, for the generated reference."""
 
 
 _NO_CALLBACK: Final = "no browser can log in until spec.callbackUrls names the application's callback URL"
+_LEFT_OPEN: Final = (
+    "all users may log in, because spec.allowedUserGroups: [] opened the client under an earlier release. That line now"
+    " admits nobody. Replace it with spec.allowAllUsers: true to keep the client open, or with false to close it"
+)
 _IDENTITY_FIELDS: Final = (
     "clientID", "clientSecret", "clientSecretSourceVersion", "secrets", "name", "callbackUrls", "logoutCallbackUrls",
     "unproven",
@@ -72,7 +77,26 @@ def report(state: ClientState, outcome: Outcome) -> Report:
     }
     if state.is_without_scim:
         status["scimGeneration"] = state.client.metadata.generation
-    return Report((ready,), status, _events(state, ready), checks_of(state.binding, matches=ready.is_true))
+
+    result = Report((ready,), status, _events(state, ready), checks_of(state.binding, matches=ready.is_true))
+    result = with_warning(result, "ClientLeftOpen", _LEFT_OPEN if state.groups.left_open else "")
+    return with_warning(result, "InsecureCallbackURL", _insecure_callback_warning(state))
+
+
+def _insecure_callback_warning(state: ClientState) -> str:
+    """An external server does not tell whether it allows such URLs, so the client stays Ready."""
+    if state.found is None or not state.binding.certainly_supports(Feature.SECURE_CALLBACKS):
+        return ""
+    if value_at(state.binding.obj, "spec", "allowInsecureCallbackUrls"):
+        return ""
+
+    urls = [url for url in state.found.raw.get("callbackURLs") or () if is_insecure_callback(url)]
+    if not urls:
+        return ""
+    return (
+        f"by default, Pocket-ID refuses a login that returns to {urls[0]}. Use https, or set"
+        " spec.allowInsecureCallbackUrls of a deployed instance, or ALLOW_INSECURE_CALLBACK_URLS of another server"
+    )
 
 
 def _ready(state: ClientState, outcome: Outcome) -> Condition:
@@ -85,7 +109,8 @@ def _ready(state: ClientState, outcome: Outcome) -> Condition:
         return conditions.false(READY, outcome.reason, outcome.message)
     claimed = f"; PocketIDOIDCClient {state.conflict} claims the same client and is held back" if state.conflict else ""
     unusable = f", but {_NO_CALLBACK}" if _lacks_callback(state) else ""
-    return conditions.true(READY, "Reconciled", f"Pocket-ID has the client as declared{unusable}{claimed}")
+    closed = "; it admits nobody until it has a group" if state.groups.closed and not state.groups.ids else ""
+    return conditions.true(READY, "Reconciled", f"Pocket-ID has the client as declared{unusable}{closed}{claimed}")
 
 
 def _lacks_callback(state: ClientState) -> bool:
@@ -230,7 +255,7 @@ def _restrictions(state: ClientState, client: Client) -> JsonObject:
     stated = consent_of(state).to_record(
         restrictions_of(state, client), expects_late_request=state.expects_late_request
     )
-    return {**_groups(state, client), "statedDefaults": stated}
+    return {**_groups(state, client), "statedDefaults": stated, "openedByEmptyList": state.groups.left_open}
 
 
 def _groups(state: ClientState, client: Client) -> JsonObject:
@@ -331,7 +356,10 @@ def _scim(state: ClientState) -> JsonObject:
     generation = 0 if state.expects_late_request else state.client.metadata.generation
     if not scim.queried:
         return {}
+
+    has_settled_token = scim.token_is_current and not scim.fault and not state.expects_late_request
     return {
+        "scimTokenVersion": scim.token_version or None if has_settled_token else None,
         "scimProviderID": scim.provider.id if scim.provider is not None else None,
         "scimGeneration": None if Part.SCIM in state.failures else generation,
     }

@@ -128,7 +128,9 @@ class Groups:
         vanished: every group that listed the client is gone, or has lost its access.
         revoked: the client's last groups, which no manifest declares any more. It stays restricted without them.
         hold: why the removal of the last group may be a mistake, and how to go on.
-        opens_in: seconds until `allowedUserGroups: []` lifts the restriction, after the last group was removed.
+        opens_in: seconds until `allowAllUsers` lifts the restriction, after the last group was removed.
+        closed: the spec admits nobody but the members of the groups that list the client.
+        left_open: it would be closed, but the same line opened it under an earlier release.
     """
 
     ids: tuple[str, ...] = ()
@@ -140,6 +142,8 @@ class Groups:
     revoked: frozenset[str] = frozenset()
     hold: str = ""
     opens_in: float = 0.0
+    closed: bool = False
+    left_open: bool = False
     references: References = field(default_factory=dict)
 
     @property
@@ -147,16 +151,19 @@ class Groups:
         """The desired restriction, or None to leave it unchanged."""
         if self.faults:
             return None
-        if self.ids:
+        if self.ids or self.closed:
             return True
-        return None if self.pending or self.vanished or self.revoked or self.hold or self.opens_in else False
+
+        is_unsettled = self.pending or self.vanished or self.revoked or self.hold or self.opens_in
+        return None if is_unsettled or self.left_open else False
 
     def desired_for(self, client: Client) -> frozenset[str] | None:
         """The groups that the client should have, or None to leave them unchanged."""
         if self.revoked and client.group_ids is not None and client.is_group_restricted:
             return client.group_ids - self.revoked
         if not self.faults:
-            return frozenset(self.ids) or None
+            admits_nobody = self.closed and not self.hold and not self.pending
+            return frozenset(self.ids) if self.ids or admits_nobody else None
 
         if client.group_ids is None or not client.is_group_restricted or self.faults[0].lookup:
             return None
@@ -195,13 +202,35 @@ class Apis:
 
 @dataclass(frozen=True, slots=True)
 class Scim:
-    """The SCIM provider and declared token. `queried` means that the lookup succeeded."""
+    """The SCIM provider and declared token.
+
+    Args:
+        queried: the lookup succeeded.
+        token_version: identifies the declared token's source, and is empty without one.
+        applied_version: that of the token which the provider is known to have.
+    """
 
     queried: bool = False
     provider: ScimProvider | None = None
     token: SecretText = SecretText("")  # noqa: RUF009 - immutable
     fault: str = ""
     lookup: Unknown | None = None
+    token_version: str = ""
+    applied_version: str = ""
+
+    @property
+    def token_is_current(self) -> bool:
+        """Compare the token itself if the server returns it, and otherwise the version of its source."""
+        if self.provider is None:
+            return False
+        if self.provider.token is not None:
+            return self.provider.token == self.token
+        if not self.token:
+            return not self.provider.has_token
+        return self.provider.has_token and self.applied_version == self.token_version
+
+    def after_write(self, provider: ScimProvider) -> Scim:
+        return replace(self, provider=provider, applied_version=self.token_version)
 
 
 @dataclass(frozen=True, slots=True)
@@ -241,6 +270,7 @@ class ClientState:
         list_age: seconds since the shared list was fetched.
         unsupported: features that the server ignored, and when.
         replaced: the recorded client was deleted and another has its ID.
+        is_administrative: whether the client may use the built-in API, or None if that was not asked.
         done: plans attempted in this reconcile.
         other_clients: REST clients for `registrations`.
         expects_late_request: an unanswered request may still restore a grant or a SCIM provider.
@@ -269,6 +299,7 @@ class ClientState:
     unsupported: Mapping[Feature, datetime] = field(default_factory=dict)
     replaced: bool = False
     created: bool = False
+    is_administrative: bool | None = None
     refreshing: bool = False
     gone: bool = False
     applied_logos: Mapping[str, str | None] = field(default_factory=dict)
@@ -316,6 +347,10 @@ class ClientState:
     def known_id(self) -> str | None:
         """The recorded ID, unless it belongs to a previous instance."""
         return None if self.moved else self.client.status.client_id
+
+    def is_operators_client(self, id: str) -> bool:
+        """Whether the instance authenticates as this client."""
+        return self.remote is not None and self.remote.client_id == id
 
     def last_resolved(self, reference: str) -> str | None:
         """The recorded ID of a group or API, unless it belongs to a previous instance."""

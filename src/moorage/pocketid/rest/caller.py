@@ -58,6 +58,12 @@ class Caller(Transport):
         self._version = server.version
         self._accepted = False
 
+    @property
+    def client_id(self) -> str | None:
+        """The client as which it authenticates, or None for an API key."""
+        credential = self._server.credential
+        return credential.id if isinstance(credential, ClientCredentials) else None
+
     @cached_property
     def reader(self) -> str:
         """A digest that identifies the credential. It differs between processes."""

@@ -19,6 +19,12 @@ from .requests import Call
 from .users import Users
 
 CLIENTS_WRITE: Final = "clients:write"
+NEEDED_SCOPES: Final = (
+    *(f"{objects}:{right}" for objects in ("clients", "users", "groups", "apis") for right in ("read", "write")),
+    "users:login-codes",
+    "config:read",
+)
+"""The scopes with which all five kinds work, except for administrators."""
 _WRITE_SCOPES: Final = {
     CLIENTS_WRITE: "clients",
     "users:write": "users",

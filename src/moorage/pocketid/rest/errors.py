@@ -59,6 +59,10 @@ class ListTooLarge(InvalidResponse):
     """The whole list exceeds its memory limit."""
 
 
+class ListChanged(InvalidResponse):
+    """The list changed during every attempt to read it."""
+
+
 class Unauthorized(PocketIDError):
     """The API key was rejected (401)."""
 

@@ -4,6 +4,7 @@ import copy
 import unicodedata
 from dataclasses import dataclass, field, replace
 from typing import Annotated, Final
+from urllib.parse import urlsplit
 
 from pydantic import AliasChoices, Field, SkipValidation
 
@@ -30,6 +31,8 @@ BUILT_IN_API: Final = "00000000-0000-0000-0000-000000000000"
 """The API that stands for the server itself, since version 3."""
 SECRET_CAP: Final = 20
 """Maximum secrets per client, including expired ones."""
+SHORT_NOTES: Final = 150
+"""Characters that every server stores as a client's notes."""
 CIMD: Final = "cimd"
 """`client_type` of a client that a metadata document describes."""
 _SERVER_OWNED: Final = (
@@ -51,6 +54,17 @@ def nfc(text: str) -> str:
 def audience(resource: str) -> str:
     """The resource of an API as the server stores it: without trailing slashes."""
     return resource.rstrip("/")
+
+
+def is_insecure_callback(url: str) -> bool:
+    """Whether it is plain HTTP outside loopback. Version 3 stores such a URL, but by default refuses the login."""
+    try:
+        parts = urlsplit(url)
+    except ValueError:
+        return False
+
+    host = parts.hostname or ""
+    return parts.scheme == "http" and host not in ("localhost", "127.0.0.1", "::1") and not host.endswith(".localhost")
 
 
 def reserved_resources(app_url: str) -> frozenset[str]:
@@ -258,6 +272,10 @@ class ScimProvider:
     disabled: Flag = False
     skip_cert_verify: Flag = False
     skip_groups: Flag = False
+
+    @property
+    def is_authenticated(self) -> bool:
+        return self.has_token or bool(self.token)
 
 
 @response_model

@@ -15,7 +15,7 @@ from itertools import cycle, islice
 from typing import Any, Final
 
 from .caller import Caller
-from .errors import InvalidResponse, TooLarge, Unreachable
+from .errors import InvalidResponse, ListChanged, TooLarge, Unreachable
 from .json_size import decoded_size
 from .listings import Identified
 from .parsing import list_of, object_of
@@ -89,7 +89,7 @@ async def list_all[T: Identified](
         raise Unreachable(f"GET {listing.path}", f"the list was incomplete after {SECONDS_LIMIT:.0f} seconds") from None
     finally:
         caller.scale.finish(listing.name, kept=whole and not listing.search and listing.session is None)
-    raise InvalidResponse(f"GET {listing.path}", f"the list changed during each of {MAX_ATTEMPTS} attempts")
+    raise ListChanged(f"GET {listing.path}", f"the list changed during each of {MAX_ATTEMPTS} attempts")
 
 
 async def _read[T: Identified](

@@ -139,6 +139,15 @@ class Scim(Model):
     token_secret_ref: SecretKey | None = field(
         None, doc="Key of a Secret with the bearer token; without it no Authorization header is sent."
     )
+    disabled: bool | None = field(
+        None, doc="Stops the provisioning; true needs Pocket-ID 3.0. If omitted, a disabled provider stays so."
+    )
+    skip_groups: bool | None = field(
+        None, doc="Provisions only users; true needs Pocket-ID 3.2. If omitted, groups that are left out stay so."
+    )
+    skip_cert_verify: bool = field(
+        False, doc="Skips the check of the service's certificate; true needs Pocket-ID 3.0.", default_in_schema=False
+    )
 
 
 class Logo(Model):

@@ -28,6 +28,7 @@ class SecretKeys(Model):
     userinfo_url: str = _key("userinfo_url", "the userinfo endpoint")
     jwks_url: str = _key("jwks_url", "the address of the signing keys")
     end_session_url: str = _key("end_session_url", "the logout endpoint")
+    revocation_url: str = _key("revocation_url", "the token revocation endpoint; present from Pocket-ID 3.5")
     resource: str = _key(
         "resource", "the audience of the only API; with `_<apiRef.name>` appended it holds the audience of each API"
     )

@@ -90,7 +90,11 @@ class Status(BoundStatus):
     groups_vanished: bool | None = field(
         None,
         doc="True if the client has lost its last group."
-        " It stays restricted until a group lists it again, or spec.allowedUserGroups says who may use it.",
+        " It stays restricted until a group lists it again, or the spec says who may use it.",
+    )
+    opened_by_empty_list: bool | None = field(
+        None,
+        doc="True if `allowedUserGroups: []` opened the client under release 0.9 or earlier, and it is still open.",
     )
     stated_defaults: tuple[str, ...] | None = stated_defaults_field()
     resolved_references: dict[str, str] | None = field(
@@ -125,6 +129,9 @@ class Status(BoundStatus):
         None, doc="Whether Pocket-ID could fetch the dark logo; absent when there is none."
     )
     scim_provider_id: str | None = field(None, alias="scimProviderID", doc="ID of the SCIM provider.")
+    scim_token_version: str | None = field(
+        None, doc="The SCIM token that the provider has: `<name>/<key>@<resourceVersion>`."
+    )
     scim_generation: int | None = field(
         None, doc="Last generation for which all SCIM providers created by this resource are accounted for."
     )

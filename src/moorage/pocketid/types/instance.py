@@ -49,8 +49,31 @@ SETTINGS_BLOCKS: Final = ("smtp", "email_notifications", "ldap", "user_managemen
 _URL: Final = r"^https?://"
 
 
+class ClientId(Model):
+    """A client's ID, inline or from a Secret."""
+
+    rules = (Rule("has(self.value) != has(self.valueFrom)", "exactly one of value and valueFrom must be set"),)
+
+    value: str | None = field(None, doc="The ID.", min_length=1, max_length=128)
+    value_from: SecretKey | None = field(None, doc="Key of a Secret in the namespace of the instance.")
+
+
+class ClientCredentials(Model):
+    """A confidential client with client access to Pocket-ID's built-in API."""
+
+    client_id: ClientId = field(alias="clientID", doc="The client's ID.")
+    client_secret_ref: SecretKey = field(doc="Key of a Secret in the namespace of the instance that holds its secret.")
+
+
 class External(Model):
     """An existing server."""
+
+    rules = (
+        Rule(
+            "has(self.apiKeySecretRef) != has(self.clientCredentials)",
+            "exactly one of apiKeySecretRef and clientCredentials must be set",
+        ),
+    )
 
     url: str = field(doc="Address of the server.", pattern=_URL, max_length=2048, example="https://id.example.org")
     api_url: str | None = field(
@@ -60,7 +83,12 @@ class External(Model):
         pattern=_URL,
         max_length=2048,
     )
-    api_key_secret_ref: SecretKey = field(doc="Key of a Secret in the namespace of the instance that holds an API key.")
+    api_key_secret_ref: SecretKey | None = field(
+        None, doc="Key of a Secret in the namespace of the instance that holds an API key."
+    )
+    client_credentials: ClientCredentials | None = field(
+        None, doc="A client as which the operator authenticates, in place of an API key; needs Pocket-ID 3.0."
+    )
 
 
 class ClientRotation(Model):

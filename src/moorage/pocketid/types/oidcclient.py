@@ -36,6 +36,10 @@ ROTATE: Final = "moorage.internal/rotate-client-secret"
 REFRESH: Final = f"{GROUP}/refresh-client-metadata"
 """Annotation; "true" asks Pocket-ID to fetch the metadata document again."""
 SECRET_SUFFIX: Final = "-oidc-credentials"  # noqa: S105 - part of a name
+POLICY_REFUSAL: Final = (
+    "claim mapping policies are not supported: remove claimMappingPolicyRef, and choose the client's policy in"
+    " Pocket-ID, where it stays"
+)
 
 _URL: Final[Any] = field(doc="A URL, kept as it is; wildcards are allowed.", min_length=1, max_length=2048)
 _DOCUMENT: Final = "(has(self.clientID) && self.clientID.startsWith('https://'))"
@@ -130,6 +134,17 @@ class Spec(Model):
             "clientID is immutable: it cannot be added, removed or changed; delete and recreate the client instead",
             field_path=".clientID",
         ),
+        Rule(
+            "!has(self.description) || !has(self.notes)",
+            "description and notes are one setting: keep only notes",
+            field_path=".description",
+        ),
+        Rule(
+            "!has(self.allowAllUsers) || !self.allowAllUsers || !has(self.allowedUserGroups)",
+            "allowAllUsers: true and allowedUserGroups contradict each other: remove one of them",
+            field_path=".allowAllUsers",
+        ),
+        Rule("!has(self.claimMappingPolicyRef)", POLICY_REFUSAL, field_path=".claimMappingPolicyRef"),
         *_SECRET_RULES,
         *_DOCUMENT_RULES,
     )
@@ -137,7 +152,10 @@ class Spec(Model):
     name: str | None = field(
         None, doc="Name that Pocket-ID shows; default: the name of the resource.", min_length=1, max_length=255
     )
-    description: str | None = field(None, doc="Description that Pocket-ID shows.", max_length=150)
+    notes: str | None = field(
+        None, doc="Notes for administrators. More than 150 characters need Pocket-ID 3.0.", max_length=5000
+    )
+    description: str | None = field(None, doc="The name of notes in Pocket-ID 2. Set only one of them.", max_length=150)
     instance_selector: LabelSelector | None = selector_field()
     client_id: str | None = field(
         None,
@@ -184,6 +202,18 @@ class Spec(Model):
         False, "Whether authorization requests must be pushed (PAR)."
     )
     skip_consent: bool = field(False, doc="Skips the consent screen.")
+    device_code_enabled: bool = restriction_field(
+        True, "Whether the device code flow is allowed; false needs Pocket-ID 3.0."
+    )
+    token_signing_alg: str | None = field(
+        None,
+        doc='Algorithm that signs the tokens, such as RS256 or ES256; needs Pocket-ID 3.0. "" selects the server\'s'
+        " default key, and absent leaves the choice in Pocket-ID alone.",
+        max_length=32,
+    )
+    claim_mapping_policy_ref: dict[str, Any] | None = field(
+        None, doc="Not supported, and refused. A policy that was chosen in Pocket-ID stays."
+    )
     access_token_duration_minutes: int = restriction_field(
         60, "Access token lifetime in minutes.", minimum=1, maximum=525600, format="int64"
     )
@@ -195,10 +225,15 @@ class Spec(Model):
     )
     allowed_user_groups: tuple[GroupRef, ...] | None = field(
         None,
-        doc="Restricts the client to members of these groups, and of those that list it. [] opens it to all users"
-        " while no group lists it. Omitting the field never opens a restricted client.",
+        doc="Restricts the client to members of these groups, and of those that list it. [] admits nobody until"
+        " a group lists it. Omitting the field never opens a restricted client.",
         max_items=1024,
         list_type="atomic",
+    )
+    allow_all_users: bool | None = field(
+        None,
+        doc="true opens a restricted client to all users while no group lists it. false admits only the members of its"
+        " groups, even if it has none.",
     )
     api_access: tuple[ApiAccess, ...] | None = field(
         None,
@@ -228,6 +263,10 @@ class Spec(Model):
     @property
     def credentials(self) -> CredentialsSecret:
         return self.secret or _CREDENTIALS
+
+    @property
+    def says_who_is_admitted(self) -> bool:
+        return self.allowed_user_groups is not None or self.allow_all_users is not None
 
     @property
     def is_document(self) -> bool:

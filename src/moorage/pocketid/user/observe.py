@@ -11,7 +11,8 @@ from moorage.kube.errors import Conflict
 from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
 from moorage.pocketid.lifecycle.binding import bind_instance
-from moorage.pocketid.lifecycle.client_factory import data_text, protected_secret_error, server_cache
+from moorage.pocketid.lifecycle.client_factory import protected_secret_error, server_cache
+from moorage.pocketid.lifecycle.credentials import data_text
 from moorage.pocketid.lifecycle.observe import (
     ExternalKind,
     Search,

@@ -17,7 +17,7 @@ from moorage.pocketid.instance.state import (
     WorkloadState,
     WriteChild,
 )
-from moorage.pocketid.lifecycle.client_factory import data_text
+from moorage.pocketid.lifecycle.credentials import data_text
 from moorage.pocketid.types.instance import KEY_SUFFIX, KEY_TOKEN
 from moorage.pocketid.types.value_sources import read_by_pod, secret_of
 from moorage.runtime.children import Ensure, Remove

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from moorage.core.edits import Edit, HeldChange, combined, held_edits, is_forced, joined_revision, revision_of
 from moorage.core.meta import JsonObject, text_at
 from moorage.pocketid.instance.state import InstanceState, WorkloadState
-from moorage.pocketid.lifecycle.client_factory import data_text
+from moorage.pocketid.lifecycle.credentials import data_text
 
 from . import pods
 from .crossing import held_crossing

@@ -12,7 +12,8 @@ from moorage.core.remote_errors import redact
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import CONFIG_MAPS, DEPLOYMENTS, PODS, PVCS, SECRETS, SERVICES, STATEFUL_SETS
 from moorage.pocketid.instance.state import InstanceState, Inventory, WorkloadState
-from moorage.pocketid.lifecycle.client_factory import ClientUnavailable, build_client, data_text
+from moorage.pocketid.lifecycle.client_factory import build_client
+from moorage.pocketid.lifecycle.credentials import ClientUnavailable, data_text
 from moorage.pocketid.rest.errors import PocketIDError
 from moorage.pocketid.settings import settings
 from moorage.pocketid.types.instance import KEY_SUFFIX, PocketIDInstance

@@ -18,6 +18,7 @@ from moorage.pocketid.oidcclient.plans import (
 from moorage.pocketid.oidcclient.rule import Decision, Rule, fault_outcome, stop_on_failure
 from moorage.pocketid.oidcclient.state import ClientState, Fault
 from moorage.pocketid.rest.models import Client
+from moorage.pocketid.rest.version import Feature
 from moorage.pocketid.types.oidcclient import REGENERATE, ROTATE
 
 from . import regeneration, render
@@ -116,8 +117,10 @@ def render_inputs(
     state: ClientState, client: Client, secrets: Secrets | None, history: render.History
 ) -> render.RenderInputs:
     value = secrets.value_to_store if secrets is not None else None
+    fingerprint = _fingerprint(secrets, value, history)
+    can_revoke = state.binding.certainly_supports(Feature.REVOCATION)
     return render.RenderInputs(
-        client.id, state.binding.issuer, value, history, state.audiences, _fingerprint(secrets, value, history)
+        client.id, state.binding.issuer, value, history, state.audiences, fingerprint, can_revoke
     )
 
 

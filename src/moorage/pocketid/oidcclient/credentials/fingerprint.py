@@ -1,4 +1,4 @@
-"""Identify a client secret's value. The server's four-character prefix can neither do that nor reveal an edit."""
+"""Identify a client secret's value. The server's short prefix can neither do that nor reveal an edit."""
 
 from dataclasses import dataclass
 from typing import Final

@@ -14,7 +14,7 @@ from . import regeneration
 from .fingerprint import SecretFingerprint
 from .render import History, stored
 from .rotation import ZERO, Verdict, anchor_of, due, spacing_of, span_of
-from .secrets import is_active, newest, prefix, present
+from .secrets import fits_prefix, has_prefix_of, is_active, newest, present
 from .state import Mode, Secrets, mode_of, stores
 
 
@@ -100,7 +100,7 @@ def _is_repeated_push(state: ClientState, mark: ClientSecretMark, value: SecretT
         return True
     recorded = mark.source == state.client.status.client_secret_source_version
     last = newest(client.secrets, mark.id)
-    return recorded and value == declared and last is not None and last.prefix in ("", prefix(declared))
+    return recorded and value == declared and last is not None and fits_prefix(declared, last)
 
 
 def _was_edited(
@@ -114,7 +114,7 @@ def _was_edited(
     if value is None:
         return False
     active = {row.id: row for row in client.secrets if is_active(row, server_now)}
-    same_prefix = [row for row in active.values() if row.prefix == prefix(value) != ""]
+    same_prefix = [row for row in active.values() if has_prefix_of(value, row)]
 
     def replaces(id: str) -> bool:
         others = [row for row in same_prefix if row.id != id]
@@ -148,4 +148,4 @@ def _value_matches(
     proofs = [item for item in fingerprints if item.secret_id == id and item.has_digest]
     if proofs:
         return all(item.matches(value) for item in proofs)
-    return any(row.id == id and row.prefix == prefix(value) != "" for row in client.secrets)
+    return any(row.id == id and has_prefix_of(value, row) for row in client.secrets)

@@ -79,6 +79,7 @@ class RenderInputs:
     history: History = History()
     audiences: Mapping[Key, str] = field(default_factory=dict)
     fingerprint: SecretFingerprint = field(default_factory=SecretFingerprint)
+    can_revoke: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -267,6 +268,8 @@ def _base_entries(client: PocketIDOIDCClient, inputs: RenderInputs) -> Iterator[
         yield keys.logout_callback_urls, wire.dumps(spec.logout_callback_urls).decode()
     for name, path in _ENDPOINTS.items():
         yield getattr(keys, name), inputs.issuer.rstrip("/") + path
+    if inputs.can_revoke:
+        yield keys.revocation_url, f"{inputs.issuer.rstrip('/')}/api/oidc/revoke"
 
 
 def _apis(client: PocketIDOIDCClient, inputs: RenderInputs, live: JsonObject | None) -> Iterator[tuple[str, str]]:

@@ -1,6 +1,6 @@
 """Match values to the server's secrets, and choose which secrets to delete.
 
-The server reveals only a four-character prefix, or none for a secret migrated by an upgrade. Ambiguous secrets are left
+The server reveals only a short prefix, or none for a secret migrated by an upgrade. Ambiguous secrets are left
 alone unless the status records an ID.
 """
 
@@ -14,7 +14,6 @@ from typing import Final
 from moorage.core.secret import SecretText
 from moorage.pocketid.rest.models import SECRET_CAP, ClientSecret, CreatedSecret
 
-PREFIX_LENGTH: Final = 4
 MIN_LENGTH: Final = 16
 GENERATE_ATTEMPTS: Final = 3
 _ZERO: Final = timedelta(0)
@@ -98,9 +97,15 @@ class NewSecret:
 ServerSecrets = Sequence[ClientSecret]
 
 
-def prefix(value: SecretText) -> str:
+def has_prefix_of(value: SecretText, secret: ClientSecret) -> bool:
+    """Whether the value begins with the secret's listed prefix, whose length depends on the value and the version."""
     text = value.reveal()
-    return text[:PREFIX_LENGTH] if len(text) > PREFIX_LENGTH else ""
+    return 0 < len(secret.prefix) < len(text) and text.startswith(secret.prefix)
+
+
+def fits_prefix(value: SecretText, secret: ClientSecret) -> bool:
+    """Whether the listed prefix allows the value. A secret without a prefix may have any."""
+    return not secret.prefix or has_prefix_of(value, secret)
 
 
 def is_active(secret: ClientSecret, now: datetime) -> bool:
@@ -108,7 +113,7 @@ def is_active(secret: ClientSecret, now: datetime) -> bool:
 
 
 def could_hold(value: SecretText, secret: ClientSecret, now: datetime) -> bool:
-    return is_active(secret, now) and _is_printable_ascii(value) and secret.prefix in ("", prefix(value))
+    return is_active(secret, now) and _is_printable_ascii(value) and fits_prefix(value, secret)
 
 
 def present(value: SecretText, server_secrets: ServerSecrets, now: datetime) -> bool:
@@ -116,10 +121,10 @@ def present(value: SecretText, server_secrets: ServerSecrets, now: datetime) -> 
 
 
 def resolve(value: SecretText, server_secrets: ServerSecrets, now: datetime) -> ClientSecret | None:
-    """Return the only secret with the value's prefix, or else the only one without a prefix. None if ambiguous."""
+    """Return the only secret with the longest prefix that fits the value. None if ambiguous."""
     candidates = [secret for secret in server_secrets if could_hold(value, secret, now)]
-    exact = [secret for secret in candidates if secret.prefix]
-    found = exact or candidates
+    longest = max((len(secret.prefix) for secret in candidates), default=0)
+    found = [secret for secret in candidates if len(secret.prefix) == longest]
     return found[0] if len(found) == 1 else None
 
 

@@ -45,16 +45,14 @@ async def perform(ctx: ReconcileContext, state: ClientState, plan: FeaturePlan) 
             return _logo(state, side, None).with_events(
                 Event("Normal", "LogoDeleted", f"deleted the {side} logo that this resource had set")
             )
-        case CreateScim(endpoint, token):
-            result = await remote.create_scim_service_provider(id, endpoint, token)
+        case CreateScim(endpoint, token, flags):
+            result = await remote.create_scim_service_provider(id, endpoint, token, flags)
             event = Event("Normal", "ScimProviderCreated", f"created the SCIM provider {result.id}")
-            return replace(state, scim=replace(state.scim, provider=result)).with_events(event)
-        case UpdateScim(provider, endpoint, token):
-            result = await remote.update_scim_service_provider(provider, id, endpoint, token)
-            event = Event(
-                "Normal", "ScimProviderUpdated", f"updated the endpoint and token of the SCIM provider {result.id}"
-            )
-            return replace(state, scim=replace(state.scim, provider=result)).with_events(event)
+            return replace(state, scim=state.scim.after_write(result)).with_events(event)
+        case UpdateScim(provider, endpoint, token, flags):
+            result = await remote.update_scim_service_provider(provider, id, endpoint, token, flags)
+            event = Event("Normal", "ScimProviderUpdated", f"updated the SCIM provider {result.id}")
+            return replace(state, scim=state.scim.after_write(result)).with_events(event)
         case DeleteScim(provider):
             with contextlib.suppress(NotFound):
                 await remote.delete_scim_service_provider(provider)

@@ -13,6 +13,9 @@ from moorage.pocketid.oidcclient.plans import (
     SetGrant,
     UpdateScim,
 )
+from moorage.pocketid.oidcclient.registration.decide_config import unsupported
+from moorage.pocketid.oidcclient.registration.desired import supports
+from moorage.pocketid.oidcclient.registration.restrictions import consent_of
 from moorage.pocketid.oidcclient.rule import (
     Decision,
     Rule,
@@ -21,15 +24,25 @@ from moorage.pocketid.oidcclient.rule import (
     unresolved_outcome,
 )
 from moorage.pocketid.oidcclient.state import ClientState, certainly_undeclared
-from moorage.pocketid.rest.models import Access, Client, Grant
+from moorage.pocketid.rest.models import Access, Client, Grant, ScimProvider
 from moorage.pocketid.rest.oidc_clients import Side
-from moorage.pocketid.types.client_access import Logo
+from moorage.pocketid.rest.version import Feature
+from moorage.pocketid.restrictions import RESTRICTION_KEPT, Restriction
+from moorage.pocketid.types.client_access import Logo, Scim
 
 
 def scim_is_known(state: ClientState) -> Decision:
     if state.scim.fault:
         return Waiting(Part.SCIM.reason, state.scim.fault, after=state.settings.resync)
     return retry_failed_lookup(Part.SCIM.reason, state.scim.lookup)
+
+
+def server_has_the_scim_flags(state: ClientState) -> Decision:
+    """Provision nothing that the spec excludes, which an older server would do."""
+    for feature, is_set in _declared_flags(state).items():
+        if is_set and not supports(state, feature):
+            return unsupported(state, f"scim.{feature.member}", feature)
+    return None
 
 
 def scim_is_as_declared(state: ClientState) -> Decision:
@@ -40,17 +53,56 @@ def scim_is_as_declared(state: ClientState) -> Decision:
         return None
     if desired is None:
         return DeleteScim(scim.provider.id) if scim.provider is not None else None
+
+    flags = _declared_flags(state)
     if scim.provider is None:
-        return CreateScim(desired.endpoint, scim.token)
-    if (scim.provider.endpoint, scim.provider.token) == (desired.endpoint, scim.token):
+        return CreateScim(desired.endpoint, scim.token, flags)
+
+    has_its_flags = flags.items() <= _flags_of(scim.provider).items()
+    if scim.provider.endpoint == desired.endpoint and scim.token_is_current and has_its_flags:
         return None
-    plan = UpdateScim(scim.provider.id, desired.endpoint, scim.token)
+
+    plan = UpdateScim(scim.provider.id, desired.endpoint, scim.token, flags)
     if plan not in state.done:
         return plan
-    return Waiting(Part.SCIM.reason, "Pocket-ID did not apply the endpoint and token", after=state.settings.resync)
+    return Waiting(Part.SCIM.reason, "Pocket-ID did not apply spec.scim", after=state.settings.resync)
 
 
-SCIM_RULES: Final[tuple[Rule, ...]] = (stop_on_failure(Part.SCIM), scim_is_known, scim_is_as_declared)
+def report_kept_scim_flags(state: ClientState) -> Decision:
+    provider = state.scim.provider
+    if provider is None:
+        return None
+
+    declared = _declared_flags(state)
+    kept = [
+        Restriction.of(f"scim.{feature.member}", True, False)
+        for feature, is_set in _flags_of(provider).items()
+        if is_set and feature not in declared
+    ]
+    return Waiting(RESTRICTION_KEPT, consent_of(state).message(kept), after=state.settings.resync) if kept else None
+
+
+def _declared_flags(state: ClientState) -> dict[Feature, bool]:
+    scim = state.client.spec.scim
+    return {} if scim is None else _flags_of(scim)
+
+
+def _flags_of(scim: Scim | ScimProvider) -> dict[Feature, bool]:
+    flags = {
+        Feature.SCIM_DISABLED: scim.disabled,
+        Feature.SCIM_SKIP_GROUPS: scim.skip_groups,
+        Feature.SCIM_SKIP_CERT_VERIFY: scim.skip_cert_verify,
+    }
+    return {feature: is_set for feature, is_set in flags.items() if is_set is not None}
+
+
+SCIM_RULES: Final[tuple[Rule, ...]] = (
+    stop_on_failure(Part.SCIM),
+    scim_is_known,
+    server_has_the_scim_flags,
+    scim_is_as_declared,
+    report_kept_scim_flags,
+)
 
 
 def grants_are_known(state: ClientState) -> Decision:

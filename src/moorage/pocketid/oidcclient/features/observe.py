@@ -6,7 +6,9 @@ from moorage.core.meta import Key
 from moorage.core.secret import SecretText
 from moorage.kube.errors import NotFound as NoObject
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.lifecycle.client_factory import ServerCache, data_text, protected_secret_error
+from moorage.pocketid.lifecycle.client_factory import ServerCache, protected_secret_error
+from moorage.pocketid.lifecycle.credentials import data_text
+from moorage.pocketid.oidcclient.credentials.secrets import source_version
 from moorage.pocketid.oidcclient.registration.observe import unknown
 from moorage.pocketid.oidcclient.state import Apis, ClientState, Found, Scim
 from moorage.pocketid.rest.client import PocketID
@@ -44,25 +46,35 @@ async def _scim(ctx: ReconcileContext, state: ClientState, remote: PocketID) -> 
     if state.is_without_scim:
         return Scim()
     assert isinstance(state.lookup, Found)
-    token, fault = await _token(ctx, state)
+    scim = await _declared_token(ctx, state)
     try:
         provider = None if state.created else await remote.get_oidc_client_scim_service_provider(state.lookup.client.id)
     except PocketIDError as error:
         return Scim(lookup=unknown(error))
-    return Scim(True, provider, token, fault)
+
+    status = state.client.status
+    is_recorded = provider is not None and provider.id == status.scim_provider_id
+    applied_version = status.scim_token_version if is_recorded else None
+    return replace(scim, queried=True, provider=provider, applied_version=applied_version or "")
 
 
-async def _token(ctx: ReconcileContext, state: ClientState) -> tuple[SecretText, str]:
-    """Return the bearer token and an error message. Both are empty without a reference."""
+async def _declared_token(ctx: ReconcileContext, state: ClientState) -> Scim:
+    """Read the bearer token, which is empty without a reference."""
     ref = state.client.spec.scim.token_secret_ref if state.client.spec.scim else None
     if ref is None:
-        return SecretText(""), ""
+        return Scim()
+
     try:
         secret = await ctx.client.get(SECRETS, Key(state.key.namespace, ref.name))
     except NoObject:
         secret = {}
     if secret and (reason := protected_secret_error(ctx, secret)):
-        return SecretText(""), f"scim.tokenSecretRef: {reason}"
-    found = data_text(secret, ref.key)
-    missing = f"scim.tokenSecretRef names {ref.name}/{ref.key}, which does not exist, is empty or is not text"
-    return SecretText(found), "" if found else missing
+        return Scim(fault=f"scim.tokenSecretRef: {reason}")
+
+    token = data_text(secret, ref.key)
+    if not token:
+        missing = f"scim.tokenSecretRef names {ref.name}/{ref.key}, which does not exist, is empty or is not text"
+        return Scim(fault=missing)
+
+    version = source_version(ref.name, ref.key, secret["metadata"]["resourceVersion"])
+    return Scim(token=SecretText(token), token_version=version)

@@ -1,9 +1,11 @@
 """Create, update and delete a client in Pocket-ID."""
 
 from dataclasses import replace
+from typing import Final
 
 from moorage.core.meta import with_finalizer
 from moorage.pocketid import metrics
+from moorage.pocketid.client_settings import SETTINGS
 from moorage.pocketid.lifecycle.client_factory import ServerCache, server_cache
 from moorage.pocketid.oidcclient.credentials.observe import with_secrets
 from moorage.pocketid.oidcclient.credentials.secrets import NewSecret, Trigger
@@ -42,6 +44,8 @@ ClientPlan = (
     | RefreshMetadata
     | SetGroupFinalizer
 )
+_DETECTABLE: Final = (Feature.PUBLIC_KEYS, *(setting.feature for setting in SETTINGS if setting.feature))
+"""Features that are absent from the response of a server that lacks them."""
 
 
 async def perform(ctx: ReconcileContext, state: ClientState, plan: ClientPlan) -> ClientState:
@@ -178,7 +182,7 @@ def _record_unsupported(
     """Treat fields missing from the response as unsupported, and stop sending them."""
     missing = dropped(plan.body, client.raw)
     ends = {path.rpartition(".")[2] for path in missing}
-    found = dict.fromkeys((item for item in Feature if item.member in ends), state.now)
+    found = dict.fromkeys((item for item in _DETECTABLE if item.member in ends), state.now)
     if not found:
         return state
 

@@ -6,7 +6,7 @@ users of an application, so managing one always requires trust.
 
 from moorage.core.timestamps import format_timestamp
 from moorage.pocketid.oidcclient.credentials import render
-from moorage.pocketid.oidcclient.credentials.secrets import prefix
+from moorage.pocketid.oidcclient.credentials.secrets import has_prefix_of
 from moorage.pocketid.oidcclient.state import ClientState, Registration
 from moorage.pocketid.rest.models import Client
 from moorage.pocketid.tenancy.authorization import adoption_remedies, denial_message, is_ownership_marker
@@ -30,6 +30,14 @@ def denial_reason(state: ClientState) -> str:
         return ""
     action = f"client {found.name!r} (id {found.id}) already exists and would be taken over"
     return denial_message(action, state.key.namespace, state.instance.key, adoption_remedies("clientID"))
+
+
+def administrative_denial(state: ClientState) -> str:
+    """Explain why the namespace may not edit a client that an administrator has given the built-in API."""
+    if not state.is_administrative or state.instance is None:
+        return ""
+    action = "the client may use Pocket-ID's built-in API, so its settings decide who administers the server"
+    return denial_message(action, state.key.namespace, state.instance.key)
 
 
 def adopts(state: ClientState) -> bool:
@@ -110,8 +118,7 @@ def _has_known_prefix(state: ClientState, found: Client) -> bool:
     """Whether a secret shares its prefix with the stored or declared value, which others cannot guess."""
     stored = render.stored(state.client, state.credentials.live, state.credentials.former)
     values = (stored.value, state.declared.value if state.declared else None)
-    begins = {prefix(value) for value in values if value} - {""}
-    return any(row.prefix in begins for row in found.secrets)
+    return any(has_prefix_of(value, row) for value in values if value for row in found.secrets)
 
 
 def _is_ours(state: ClientState, found: Client) -> bool:

@@ -2,7 +2,9 @@
 
 from typing import Final
 
+from moorage.core.meta import Key
 from moorage.core.outcome import Failed, Stalled, Waiting
+from moorage.pocketid.lifecycle.credentials import key_source
 from moorage.pocketid.lifecycle.rules import authorized
 from moorage.pocketid.oidcclient.credentials.state import Mode, mode_of
 from moorage.pocketid.oidcclient.plans import (
@@ -19,7 +21,8 @@ from moorage.pocketid.oidcclient.state import Absent, Ambiguous, ClientState, Fo
 from moorage.pocketid.types.oidcclient import GROUP_FINALIZER, REFRESH
 from moorage.pocketid.types.references import ALLOW_WEAKER
 
-from .authorization import denial_reason, weakened_settings
+from .authorization import administrative_denial, denial_reason, weakened_settings
+from .decide_config import server_has_the_restrictions
 from .desired import create_body, has_ownership_marker
 from .moves import move_is_recorded
 
@@ -94,6 +97,24 @@ def adoption_weakens_nothing(state: ClientState) -> Decision:
     return Waiting("AdoptionBlocked", message, after=state.settings.resync)
 
 
+def operator_keeps_its_access(state: ClientState) -> Decision:
+    """Leave the client as which the operator authenticates alone, if managing it would end the operator's secret."""
+    if state.found is None or not state.is_operators_client(state.found.id):
+        return None
+
+    assert state.binding.obj is not None
+    reads_stored_secret = key_source(state.binding.obj)[0] == Key(state.key.namespace, state.client.secret_name)
+    leaves_secrets_alone = mode_of(state.client) is Mode.INITIAL_ONLY
+    if state.client.spec.is_confidential and (reads_stored_secret or leaves_secrets_alone):
+        return None
+
+    message = (
+        "the instance authenticates as this client, and replacing its secret would lock the operator out."
+        " Keep it confidential, and declare spec.secret.storeClientSecret: false"
+    )
+    return Waiting("AdoptionBlocked", message, after=state.settings.resync)
+
+
 def name_is_unambiguous(state: ClientState) -> Decision:
     if not isinstance(state.lookup, Ambiguous):
         return None
@@ -120,6 +141,8 @@ def client_exists(state: ClientState) -> Decision:
         return fault_outcome(state.groups.faults[0], state)
     if state.identities.fault:
         return fault_outcome(state.identities.fault, state)
+    if blocked := server_has_the_restrictions(state):
+        return blocked
     if state.lookup.lost and mode_of(state.client) is Mode.INITIAL_ONLY:
         return Waiting("Creating", "the client is about to be recreated", after=0.0)
     return CreateClient(create_body(state))
@@ -154,6 +177,8 @@ CLIENT_RULES: Final[tuple[Rule, ...]] = (
     stop_on_failure(Part.IDENTITY),
     lookup_succeeded,
     authorized(denial_reason),
+    authorized(administrative_denial),
+    operator_keeps_its_access,
     name_is_unambiguous,
     adoption_weakens_nothing,
     move_is_recorded,

@@ -4,17 +4,20 @@ Groups are set before the restriction is enabled, so that permitted users stay l
 lifts a restriction.
 """
 
+from collections.abc import Iterable
 from typing import Final
 
-from moorage.core.outcome import Waiting
-from moorage.pocketid.client_settings import SETTINGS
+from moorage.core.outcome import Stalled, Waiting
+from moorage.pocketid.client_settings import PROTECTIONS, SETTINGS, Setting
 from moorage.pocketid.oidcclient.plans import Part, SetGroups, UpdateClient
 from moorage.pocketid.oidcclient.rule import Decision, Rule, fault_outcome, stop_on_failure, unresolved_outcome
 from moorage.pocketid.oidcclient.state import ClientState, Found
+from moorage.pocketid.rest.models import SHORT_NOTES
 from moorage.pocketid.rest.version import UNSUPPORTED_TTL, Feature, Support
 from moorage.pocketid.restrictions import RESTRICTION_KEPT
+from moorage.pocketid.types.oidcclient import POLICY_REFUSAL
 
-from .desired import differing, managed_fields, supports, unsent
+from .desired import differing, managed_fields, notes_fit, supports, unsent
 from .restrictions import consent_of, kept_restrictions
 
 OPENING: Final = "Opening"
@@ -56,7 +59,7 @@ def report_loss_of_last_group(state: ClientState) -> Decision:
 
     message = (
         "this client has lost its last group, which opens it to nobody else. List a group in spec.allowedUserGroups,"
-        " or the client in a group. To open it to all users, declare spec.allowedUserGroups: []"
+        " or the client in a group. To open it to all users, declare spec.allowAllUsers: true"
     )
     return Waiting("UserGroupNotFound", message, after=state.settings.resync)
 
@@ -110,15 +113,36 @@ def keys_are_public(state: ClientState) -> Decision:
     return fault_outcome(state.identities.fault, state) if state.identities.fault else None
 
 
-def server_has_the_features(state: ClientState) -> Decision:
-    """Report fields that the server would silently drop."""
-    for setting in SETTINGS:
-        if setting.feature and setting.value(state.client.spec) and not supports(state, setting.feature):
-            return _unsupported(state, setting.field, setting.feature)
+def server_has_the_restrictions(state: ClientState) -> Decision:
+    """Report a restriction that the server would silently drop. No client is created without it."""
+    if state.client.spec.claim_mapping_policy_ref is not None:  # it was stored before Moorage's CRD was installed
+        return Stalled(Part.CONFIG.reason, POLICY_REFUSAL)
+    return _first_unsupported(state, PROTECTIONS)
 
+
+def server_has_the_features(state: ClientState) -> Decision:
+    """Report other fields that the server would silently drop."""
     if unsent(state):
-        return _unsupported(state, "federatedIdentities[].publicKeys", Feature.PUBLIC_KEYS)
+        return unsupported(state, "federatedIdentities[].publicKeys", Feature.PUBLIC_KEYS)
+    if not notes_fit(state):
+        return unsupported(state, f"notes with more than {SHORT_NOTES} characters", Feature.LONG_NOTES)
+    return _first_unsupported(state, SETTINGS)
+
+
+def _first_unsupported(state: ClientState, settings: Iterable[Setting]) -> Decision:
+    for setting in settings:
+        is_declared = setting.value(state.client.spec) != setting.default
+        if setting.feature and is_declared and not supports(state, setting.feature):
+            return unsupported(state, setting.field, setting.feature)
     return None
+
+
+def report_disabled_client(state: ClientState) -> Decision:
+    """No field enables a client, so that an emergency stop on the admin page holds."""
+    if state.found is None or not state.found.raw.get("disabled"):
+        return None
+    message = "the client is disabled in Pocket-ID, so nobody can log in. Enable it there, or delete this resource"
+    return Waiting(RESTRICTION_KEPT, message, after=state.settings.resync)
 
 
 def report_kept_restrictions(state: ClientState) -> Decision:
@@ -126,9 +150,9 @@ def report_kept_restrictions(state: ClientState) -> Decision:
     return Waiting(RESTRICTION_KEPT, consent_of(state).message(kept), after=state.settings.resync) if kept else None
 
 
-def _unsupported(state: ClientState, field: str, feature: Feature) -> Waiting:
+def unsupported(state: ClientState, field: str, feature: Feature) -> Waiting:
     version = state.instance.version if state.instance else None
-    needed = f"spec.{field} needs Pocket-ID {'.'.join(map(str, feature.since[:2]))}"
+    needed = f"spec.{field} needs Pocket-ID {feature.release}"
     match version.supports(feature) if version else Support.BY_READBACK:
         case Support.NO:
             message = f"{needed}; the server has {version.text if version else ''} and would ignore it"
@@ -146,7 +170,9 @@ CONFIG_RULES: Final[tuple[Rule, ...]] = (
     stop_on_failure(Part.CONFIG),
     settings_are_current,
     keys_are_public,
+    server_has_the_restrictions,
     server_has_the_features,
+    report_disabled_client,
     report_kept_restrictions,
 )
 GROUP_RULES: Final[tuple[Rule, ...]] = (

@@ -12,7 +12,7 @@ from moorage.pocketid.client_settings import SETTINGS
 from moorage.pocketid.oidcclient.credentials.render import stored_client_id
 from moorage.pocketid.oidcclient.credentials.state import Mode, mode_of
 from moorage.pocketid.oidcclient.state import ClientState
-from moorage.pocketid.rest.models import Client, nfc
+from moorage.pocketid.rest.models import SHORT_NOTES, Client, nfc
 from moorage.pocketid.rest.version import Feature, Support
 from moorage.pocketid.tenancy.authorization import is_ownership_marker, marker_for_uid
 
@@ -32,11 +32,9 @@ _EMPTY: Final[Mapping[str, Any]] = {
 
 def managed_fields(state: ClientState, client: Client | None = None) -> JsonObject:
     """Return the managed fields by JSON name. `client` is None for a create."""
-    spec = state.client.spec
-    fields: JsonObject = {
-        "notes": nfc(spec.description or ""),
-        **_plain_settings(state, standard_only=False),
-    }
+    fields = _plain_settings(state, standard_only=False)
+    if notes_fit(state):
+        fields["notes"] = _notes(state)
     if state.groups.restricted is not None:
         fields["isGroupRestricted"] = state.groups.restricted
     if not state.is_document:
@@ -46,11 +44,22 @@ def managed_fields(state: ClientState, client: Client | None = None) -> JsonObje
     return {name: value for name, value in fields.items() if name not in kept}
 
 
+def _notes(state: ClientState) -> str:
+    return nfc(state.client.spec.notes or state.client.spec.description or "")
+
+
+def notes_fit(state: ClientState) -> bool:
+    """Whether the server takes the notes. Otherwise it would refuse the whole update, even one that removes access."""
+    return len(_notes(state)) <= SHORT_NOTES or supports(state, Feature.LONG_NOTES)
+
+
 def _plain_settings(state: ClientState, *, standard_only: bool) -> JsonObject:
+    spec = state.client.spec
+    managed = (setting for setting in SETTINGS if setting.standard_only == standard_only and setting.is_managed(spec))
     return {
-        setting.api_name: setting.value(state.client.spec)
-        for setting in SETTINGS
-        if setting.standard_only == standard_only and (setting.feature is None or supports(state, setting.feature))
+        setting.api_name: setting.value(spec)
+        for setting in managed
+        if setting.feature is None or supports(state, setting.feature)
     }
 
 
@@ -61,10 +70,13 @@ def _standard_fields(state: ClientState, client: Client | None) -> JsonObject:
         "isPublic": spec.is_public,
         "pkceEnabled": spec.is_public or spec.pkce_enabled,
     }
+
+    # Since 3.5 the server refuses a URL that is listed twice.
     if spec.callback_urls is not None:
-        own["callbackURLs"] = list(spec.callback_urls)
+        own["callbackURLs"] = list(dict.fromkeys(spec.callback_urls))
     if spec.logout_callback_urls is not None:
-        own["logoutCallbackURLs"] = list(spec.logout_callback_urls)
+        own["logoutCallbackURLs"] = list(dict.fromkeys(spec.logout_callback_urls))
+
     own |= _plain_settings(state, standard_only=True)
     own["credentials"] = {"federatedIdentities": _identities(state, client)}
     return own

@@ -4,12 +4,8 @@ from dataclasses import replace
 from functools import partial
 
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of
-from moorage.pocketid.lifecycle.client_factory import (
-    ClientUnavailable,
-    build_client,
-    instance_info,
-    server_cache,
-)
+from moorage.pocketid.lifecycle.client_factory import build_client, instance_info, server_cache
+from moorage.pocketid.lifecycle.credentials import ClientUnavailable
 from moorage.pocketid.oidcclient.state import ClientState, Registration
 from moorage.pocketid.tenancy.client_conflicts import BY_CLAIM, BY_HOLDER, claims, find_conflict, has_client
 from moorage.pocketid.tenancy.namespaces import trusts

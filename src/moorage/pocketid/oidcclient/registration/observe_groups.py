@@ -32,7 +32,7 @@ NOT_FOUND: Final = "UserGroupNotFound"
 MAX_AGE_FOR_WRITE: Final = 1.0
 """Seconds. Clients that are edited together share one list request."""
 GRACE: Final = 10.0
-"""Seconds that a client with `allowedUserGroups: []` stays restricted after its last group is removed."""
+"""Seconds that a client with `allowAllUsers: true` stays restricted after its last group is removed."""
 
 
 def listing_groups(ctx: ReconcileContext, state: ClientState) -> Groups:
@@ -40,15 +40,18 @@ def listing_groups(ctx: ReconcileContext, state: ClientState) -> Groups:
     instance = state.binding.obj
     listing = ctx.cache.list(USER_GROUP.resource, index=BY_LISTED, value=str(state.key))
     found = [item for item in listing if _may_list(item, state, instance)]
-    declared = state.client.spec.allowed_user_groups
-    if found or declared:
-        return Groups(listed_by=tuple(sorted(str(key_of(item)) for item in found)))
+    spec = state.client.spec
+    closed = spec.says_who_is_admitted and not spec.allow_all_users and not spec.allowed_user_groups
+    if found or spec.allowed_user_groups:
+        return Groups(listed_by=tuple(sorted(str(key_of(item)) for item in found)), closed=closed)
 
-    if declared is None and _listing_group_vanished(ctx, state, instance):
+    if not spec.says_who_is_admitted and _listing_group_vanished(ctx, state, instance):
         return Groups(vanished=True)
     if instance and not state.terminating and (hold := min(_holds(ctx, state, instance), default="")):
-        return Groups(hold=hold)
-    return Groups(revoked=frozenset(state.client.status.allowed_user_group_ids or ())) if declared is None else Groups()
+        return Groups(hold=hold, closed=closed)
+    if spec.says_who_is_admitted:
+        return Groups(closed=closed)
+    return Groups(revoked=frozenset(state.client.status.allowed_user_group_ids or ()))
 
 
 def _may_list(group: JsonObject, state: ClientState, instance: JsonObject | None) -> bool:
@@ -152,7 +155,7 @@ def _reference_name(ref: GroupRef, state: ClientState) -> str:
 def _opens_in(state: ClientState, cache: ServerCache) -> float:
     """Return the remaining grace period, counted from when this process first saw the groups removed."""
     uid = state.client.metadata.uid
-    if state.client.spec.allowed_user_groups is None:
+    if not state.client.spec.allow_all_users:
         cache.restricted.pop(uid, None)
         return 0.0
     if state.groups.hold:

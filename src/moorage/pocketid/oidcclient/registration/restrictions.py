@@ -3,29 +3,27 @@
 from collections.abc import Iterator
 from typing import Final
 
-from moorage.pocketid.client_settings import SETTINGS, Setting
+from moorage.pocketid.client_settings import PKCE, PROTECTIONS
 from moorage.pocketid.oidcclient.state import ClientState
 from moorage.pocketid.rest.models import Client
 from moorage.pocketid.restrictions import Consent, Restriction
 from moorage.pocketid.types.oidcclient import Spec
 
 GROUPS: Final = "allowedUserGroups"
-_PKCE: Final = Setting("pkce_enabled", "pkceEnabled")
-_PROTECTIONS: Final = (_PKCE, *(setting for setting in SETTINGS if setting.protects))
-API_NAMES: Final = {GROUPS: "isGroupRestricted", **{setting.field: setting.api_name for setting in _PROTECTIONS}}
+API_NAMES: Final = {GROUPS: "isGroupRestricted", **{setting.field: setting.api_name for setting in PROTECTIONS}}
 
 
 def restrictions_of(state: ClientState, client: Client) -> Iterator[Restriction]:
     spec = state.client.spec
 
-    if client.is_group_restricted and state.groups.restricted is False and spec.allowed_user_groups is None:
-        yield Restriction(GROUPS, GROUPS, "the groups allowed now", "[]")
+    if client.is_group_restricted and state.groups.restricted is False and not spec.allow_all_users:
+        yield Restriction(GROUPS, GROUPS, "the groups allowed now", "true", lifting_path="allowAllUsers")
 
-    for setting in _PROTECTIONS:
-        if setting is _PKCE and (client.is_public or not spec.is_confidential):
+    for setting in PROTECTIONS:
+        if setting is PKCE and (client.is_public or not spec.is_confidential):
             continue  # the server requires PKCE of a public client, so nobody chose it
         current = client.raw.get(setting.api_name)
-        if setting.value(spec) == setting.default and _is_stricter(current, setting.default):
+        if setting.value(spec) == setting.default and setting.is_stricter(current, setting.default):
             yield Restriction.of(setting.field, current, setting.default)
 
     protected = {
@@ -39,13 +37,6 @@ def restrictions_of(state: ClientState, client: Client) -> Iterator[Restriction]
             yield Restriction.of(f"federatedIdentities[{index}].replayProtection", True, False, name)
 
 
-def _is_stricter(current: object, default: int) -> bool:
-    """Whether a protection is on, or a lifetime is shorter."""
-    if default is False:
-        return bool(current)
-    return isinstance(current, int) and 0 < current < default
-
-
 def replay_protection_of(issuer: str | None, subject: str | None) -> str:
     """Name an identity's setting without its index, which changes when another entry is removed."""
     return f"replayProtection {issuer} {subject or ''}".rstrip()
@@ -56,7 +47,7 @@ def consent_of(state: ClientState) -> Consent:
 
 
 def _stated_defaults(spec: Spec) -> Iterator[str]:
-    for setting in _PROTECTIONS:
+    for setting in PROTECTIONS:
         if setting.attribute in spec.model_fields_set and setting.value(spec) == setting.default:
             yield setting.field
 
