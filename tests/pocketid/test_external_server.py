@@ -206,10 +206,10 @@ async def test_key_with_too_few_scopes_is_reported(tmp_path, scopes, not_ready, 
         assert env.changes() == []
 
 
-@pytest.mark.parametrize("status", [403, 404])
-async def test_admin_api_that_a_proxy_blocks_is_not_ready(tmp_path, status):
+@pytest.mark.parametrize("fault", ["page", "redirect"])
+async def test_admin_api_that_a_proxy_blocks_is_not_ready(tmp_path, fault):
     async with operator(tmp_path, Fake(LATEST)) as env:
-        env.fake.faults.add("status", path="/api/admin/*", status=status, body="blocked", times=100)
+        env.fake.faults.add(fault, path="/api/admin/*", times=-1)
         await env.connect(KEY_REF, env.fake.api_key)
         await env.resync()
 
