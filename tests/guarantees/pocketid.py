@@ -247,7 +247,7 @@ class User(OnServer):
 class Api(OnServer):
     kind = api.KIND
     faults = SERVER_FAULTS
-    exempt = {Guarantee.DATA: DECLARED_IN_FULL}
+    exempt = {Guarantee.DATA: DECLARED_IN_FULL, "tokenExchange.clientRef": "see lifecycle/test_api_settings.py"}
     edits = {"permissions.1": None}
     removed = {"write"}
 

@@ -173,6 +173,12 @@ moorage/http/client.py:
 moorage/pocketid/user/decide.py:
   tests: [tests/pocketid/lifecycle/test_retained_user.py]
   functions: [record_return, user_was_read, _editable_user, mark_retained_user, remove_access]
+moorage/pocketid/usergroup/decide.py:
+  tests: [tests/pocketid/lifecycle/test_release.py]
+  functions: [remove_added_members, remove_added_claims]
+moorage/pocketid/api/decide.py:
+  tests: [tests/pocketid/lifecycle/test_release.py, tests/pocketid/lifecycle/test_api_settings.py]
+  functions: [resource_is_not_reserved, remove_added_cimd_access, remove_added_exchange_client, remove_added_permissions]
 moorage/pocketid/user/retention.py:
   tests: [tests/pocketid/lifecycle/test_retained_user.py]
 moorage/pocketid/user/authorization.py:

@@ -12,6 +12,8 @@ from moorage.pocketid.rest.client import PocketID
 from moorage.pocketid.rest.errors import AlreadyExists, Forbidden, NotFound
 from moorage.pocketid.rest.models import Access, Claim, Permission
 from moorage.pocketid.rest.requests import Server
+from moorage.pocketid.rest.version import Feature
+from moorage.pocketid.user.keys import default_scopes
 
 
 async def test_version_is_supported(pocketid: PocketID) -> None:
@@ -136,17 +138,22 @@ async def test_user_login_code_and_api_key_operations(pocketid: PocketID, http: 
     assert await pocketid.update_user_custom_claims(user.id, [Claim("k", "v")]) == (Claim("k", "v"),)
     code = await pocketid.create_one_time_access_token(user.id, timedelta(hours=1))
     assert len(code.reveal()) == 12
-    created = await pocketid.create_api_key_for_user(
-        user.id, "automation", datetime.now(UTC) + timedelta(days=1), "for CI"
-    )
+    tomorrow = datetime.now(UTC) + timedelta(days=1)
+    scopes = sorted(default_scopes(is_admin=True)) if await pocketid.supports(Feature.KEY_SCOPES) else []
+    created = await pocketid.create_api_key_for_user(user.id, "automation", tomorrow, "for CI", scopes)
     own = PocketID(http, Server(pocketid.url, created.token))
     assert user.id in {item.id for item in await own.list_users()}
+    if scopes:
+        await pocketid.update_api_key_scopes(user.id, created.key.id, ["account:read"])
+        with pytest.raises(Forbidden):
+            await own.list_users()
     await pocketid.delete_api_key(user.id, created.key.id)
     with pytest.raises(NotFound):
         await pocketid.delete_api_key(user.id, created.key.id)
+    await pocketid.log_out()
     changed = await pocketid.update_user(await pocketid.get_user(user.id), {"disabled": True})
     assert (changed.disabled, changed.is_admin, changed.email) == (True, True, "ann@example.com")
     with pytest.raises(Forbidden):
-        await pocketid.create_api_key_for_user(user.id, "again", datetime.now(UTC) + timedelta(days=1))
+        await pocketid.create_api_key_for_user(user.id, "again", tomorrow, scopes=scopes)
     await pocketid.delete_user(user.id)
     assert await pocketid.find_user_named("ann") is None

@@ -10,7 +10,11 @@ from tests.fakes.pocketid.model import Api
 
 from moorage.app.offline.lint import lint_files
 from moorage.core.outcome import Done
+from moorage.core.secret import SecretText
 from moorage.pocketid.api.controller import CONTROLLER
+from moorage.pocketid.export.drafts import api_draft
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.requests import Server
 from moorage.runtime.spec import Event
 
 from .apis import AUDIENCE, KIND, NAME, READ, only_api
@@ -82,6 +86,16 @@ async def test_exchange_client_ends_with_its_field(tmp_path: Path, exchange: Any
         assert not only_api(env).client
 
 
+async def test_mistyped_exchange_client_keeps_the_previous_one_and_delays_no_removal(tmp_path: Path) -> None:
+    async with harness(tmp_path, CONTROLLER, LATEST) as env:
+        await add_client(env)
+        await apply(env, tokenExchange=OWN_CLIENT, permissions=[READ])
+
+        status = await apply(env, tokenExchange={"clientRef": {"name": "bakcend"}}, permissions=None)
+
+        assert (status, only_api(env).client, only_api(env).permissions) == ("False/ClientNotFound", "backend", [])
+
+
 async def test_tenant_names_only_its_own_exchange_client(tmp_path: Path) -> None:
     async with tenant_harness(tmp_path, CONTROLLER, LATEST) as env:
         assert await apply(env, tokenExchange=OWN_CLIENT) == "False/ClientNotFound"
@@ -109,6 +123,19 @@ async def test_release_removes_only_an_added_exchange_client(tmp_path: Path, bef
         await env.settle(NAME)
 
         assert only_api(env).client == before
+
+
+async def test_export_declares_the_newer_settings(tmp_path: Path) -> None:
+    async with harness(tmp_path, CONTROLLER, LATEST) as env, env.context() as ctx:
+        await add_client(env)
+        spec = {"accessTokenSigningAlg": "ES256", "tokenExchange": {"clientID": "backend"}}
+        await apply(env, permissions=[READ | {"icon": "eye"}], **spec)
+
+        (api,) = await PocketID(ctx.http.calls, Server(env.url, SecretText(env.fake.api_key))).list_apis()
+
+        exported = api_draft(api, NAME).spec
+        assert exported.items() >= spec.items()
+        assert exported["permissions"] == [READ | {"icon": "eye"}]
 
 
 @pytest.mark.parametrize("path", ["/api", "/API/admin/mcp/"])
