@@ -83,6 +83,7 @@ def test_nested_defaults_apply_when_their_block_is_present() -> None:
         "userinfoUrl": "userinfo_url",
         "jwksUrl": "jwks_url",
         "endSessionUrl": "end_session_url",
+        "revocationUrl": "revocation_url",
         "resource": "resource",
         "scopes": "scopes",
     }

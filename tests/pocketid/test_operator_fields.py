@@ -83,16 +83,17 @@ def test_a_client_needs_no_spec():
 
 
 @pytest.mark.parametrize(
-    ("kind", "spec", "path"),
+    ("spec", "path"),
     [
-        ("PocketIDInstance", {"external": {"clientCredentials": {}}}, "spec.external.clientCredentials"),
-        ("PocketIDOIDCClient", {"apiAccess": [{"builtIn": True}]}, "spec.apiAccess[0].builtIn"),
+        ({"apiAccess": [{"builtIn": True}]}, "spec.apiAccess[0].builtIn"),
+        ({"claimMappingPolicyRef": {"policyName": "Minimal"}}, "spec.claimMappingPolicyRef"),
     ],
 )
-def test_field_of_an_unreleased_server_is_refused_with_that_reason(kind, spec, path):
-    obj = {"apiVersion": "pocketid.internal/v1alpha1", "kind": kind, "metadata": {"name": "main"}, "spec": spec}
+def test_unsupported_field_of_a_client_is_refused_by_name(spec, path):
+    kind = "PocketIDOIDCClient"
+    obj = {"apiVersion": "pocketid.internal/v1alpha1", "kind": kind, "metadata": {"name": "wiki"}, "spec": spec}
 
-    (finding,) = (item for item in lint([("", 0, obj)], (), SYSTEM.admissions).findings if item.rule == "UnknownField")
+    (finding,) = (item for item in lint([("", 0, obj)], (), SYSTEM.admissions).findings if item.path == path)
 
-    assert (finding.severity, finding.path) == ("error", path)
-    assert "unreleased Pocket-ID" in finding.message
+    assert finding.severity == "error"
+    assert "not supported" in finding.message

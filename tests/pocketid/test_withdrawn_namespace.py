@@ -122,8 +122,8 @@ async def test_open_client_can_be_restricted_but_not_opened(site):
     await site.apply("OIDCClient", "blog/wiki", {})
     await withdraw(site)
 
-    for groups in ([{"name": "staff"}], []):
-        await edit(site, "OIDCClient", "blog/wiki", {"allowedUserGroups": groups})
+    for spec in ({"allowedUserGroups": [{"name": "staff"}]}, {"allowAllUsers": True}):
+        await edit(site, "OIDCClient", "blog/wiki", spec)
         assert (only_client(site).settings["isGroupRestricted"], group_names(site)) == (True, {"staff"})
 
 

@@ -30,16 +30,19 @@ async def settled(env):
     return group_restriction(env), (await env.ready_status())[0]
 
 
-@pytest.mark.parametrize("own_list", [None, []])
+@pytest.mark.parametrize(
+    ("spec", "result"),
+    [({}, CLOSED), ({"allowedUserGroups": []}, (CLOSED[0], "True/Reconciled")), ({"allowAllUsers": True}, OPEN)],
+)
 @pytest.mark.parametrize("entry", [{"name": "wik"}, {"name": "docs"}, {"name": "wiki", "namespace": "other"}])
-async def test_removal_waits_for_an_unresolved_entry(env, restricted, entry, own_list):
-    await env.edit(allowedUserGroups=own_list)
+async def test_removal_waits_for_an_unresolved_entry(env, restricted, entry, spec, result):
+    await env.edit(**spec)
     await list_clients(env, entry)
     for _ in range(2):
         assert await settled(env) == (restricted, "False/OpeningHeldBack")
 
     await list_clients(env)
-    assert await settled(env) == (CLOSED if own_list is None else OPEN)
+    assert await settled(env) == result
 
 
 async def test_deleting_the_group_does_not_end_the_wait(env, restricted):

@@ -176,7 +176,7 @@ def _not_administrator(client: PocketID, instance: JsonObject, action: str) -> P
     client.forget_token()  # the next attempt should see the scopes that are granted meanwhile
     secret, name = key_source(instance)
     message = (
-        f'the credential in Secret {secret}, key "{name}", is valid but cannot {action}. Use an administrator\'s API'
+        f'the credential in Secret {secret}, key "{name}", is valid but cannot {action}; use an administrator\'s API'
         f" key. On Pocket-ID 3, the key or client needs the scopes {', '.join(NEEDED_SCOPES)}"
     )
     return ProbeFailure(FailureKind.FORBIDDEN, message)

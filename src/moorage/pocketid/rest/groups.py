@@ -40,7 +40,7 @@ class Groups(Configuration):
         return await self._without_former_ldap_id(group_of(response))
 
     async def update_user_group_notes(self, id: str, notes: str) -> Group:
-        await self._require(Feature.GROUP_NOTES)
+        await self._require(Feature.NOTES)
         response = await self._update("update_user_group", _group(id), {}, {"notes": notes})
         return await self._without_former_ldap_id(group_of(response))
 

@@ -24,7 +24,8 @@ class Feature(Enum):
     BACKCHANNEL_LOGOUT = ("backchannelLogoutURL", (2, 17, 0))
     DEVICE_CODE = ("deviceCodeEnabled", (3, 0, 0))
     TOKEN_SIGNING_ALG = ("tokenSigningAlg", (3, 0, 0))
-    LONG_NOTES = ("notes", (3, 0, 0))
+    NOTES = ("notes", (3, 0, 0))
+    """A group's notes, and those of a client that are longer than the description of version 2."""
     SECURE_CALLBACKS = ("callbackURLs", (3, 0, 0))
     REVOCATION = ("revocation_endpoint", (3, 5, 0))
     SCIM_DISABLED = ("disabled", (3, 0, 0))
@@ -32,7 +33,6 @@ class Feature(Enum):
     SCIM_SKIP_GROUPS = ("skipGroups", (3, 2, 0))
     KEY_SCOPES = ("scopes", (3, 0, 0))
     STRICT_CLAIMS = ("customClaims", (3, 0, 0))
-    GROUP_NOTES = ("notes", (3, 0, 0))
     API_SIGNING_ALG = ("accessTokenSigningAlg", (3, 0, 0))
     PERMISSION_ICON = ("icon", (3, 0, 0))
     TOKEN_EXCHANGE = ("clientId", (3, 6, 0))

@@ -162,7 +162,7 @@ RULES: Final[tuple[Rule[GroupState, Plan], ...]] = (
     directory_agrees,
     members_are_permitted,
     claims_are_accepted,
-    supported(lambda spec: [("spec.notes", Feature.GROUP_NOTES)] if spec.notes else []),
+    supported(lambda spec: [("spec.notes", Feature.NOTES)] if spec.notes else []),
     users_are_found,
     clients_are_found,  # last, so that its reason means that everything else is applied
 )

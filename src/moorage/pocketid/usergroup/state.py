@@ -80,7 +80,7 @@ class GroupState(ReleasableState[PocketIDUserGroup, Group]):
     def notes(self) -> str | None:
         """The declared notes, or None if they are not managed."""
         declared = self.resource.spec.notes
-        return None if declared is None or Feature.GROUP_NOTES in self.lacks else nfc(declared)
+        return None if declared is None or Feature.NOTES in self.lacks else nfc(declared)
 
     @cached_property
     def claims(self) -> tuple[Claim, ...]:

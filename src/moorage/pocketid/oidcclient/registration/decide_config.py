@@ -125,7 +125,7 @@ def server_has_the_features(state: ClientState) -> Decision:
     if unsent(state):
         return unsupported(state, "federatedIdentities[].publicKeys", Feature.PUBLIC_KEYS)
     if not notes_fit(state):
-        return unsupported(state, f"notes with more than {SHORT_NOTES} characters", Feature.LONG_NOTES)
+        return unsupported(state, f"notes with more than {SHORT_NOTES} characters", Feature.NOTES)
     return _first_unsupported(state, SETTINGS)
 
 

@@ -50,7 +50,7 @@ def _notes(state: ClientState) -> str:
 
 def notes_fit(state: ClientState) -> bool:
     """Whether the server takes the notes. Otherwise it would refuse the whole update, even one that removes access."""
-    return len(_notes(state)) <= SHORT_NOTES or supports(state, Feature.LONG_NOTES)
+    return len(_notes(state)) <= SHORT_NOTES or supports(state, Feature.NOTES)
 
 
 def _plain_settings(state: ClientState, *, standard_only: bool) -> JsonObject:
