@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 from moorage.core.edits import Edit, HeldChange, revision_of
 from moorage.core.invisible import escaped
 from moorage.pocketid.instance.state import Inventory
+from moorage.pocketid.rest.claims import DELETED_BY_UPGRADE
 from moorage.pocketid.rest.models import Client, Group, User, audience, reserved_resources
 from moorage.pocketid.types.instance import PocketIDInstance
 
@@ -20,7 +21,6 @@ from .server_settings import is_admin_page_setting, startup_errors
 from .storage import Storage
 from .version_3 import SQLITE_FILE, TRUE
 
-_DELETED_CLAIMS: Final = frozenset({"picture", "at_hash", "c_hash", "rat", "sid", "scope", "scp"})
 _ASCII_LOWERCASE: Final = str.maketrans(string.ascii_uppercase, string.ascii_lowercase)
 _MOST_NAMES: Final = 10
 
@@ -80,7 +80,9 @@ def _effects_on_objects(env: Mapping[str, str], inventory: Inventory) -> Iterato
 
     owners: list[tuple[str, User | Group]] = [(f"user {user.username}", user) for user in users]
     owners += [(f"group {group.name}", group) for group in groups]
-    claims = (f"{item.key} of {name}" for name, owner in owners for item in owner.claims if item.key in _DELETED_CLAIMS)
+    claims = (
+        f"{item.key} of {name}" for name, owner in owners for item in owner.claims if item.key in DELETED_BY_UPGRADE
+    )
     yield from _about("these claims are deleted", claims)
 
     # The upgrade tool ignores the case of ASCII letters only.
