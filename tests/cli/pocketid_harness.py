@@ -84,7 +84,7 @@ async def _create_api(remote: PocketID) -> dict[str, str]:
 
 async def _create_clients(remote: PocketID, groups: dict[str, str]) -> None:
     wiki = {
-        "id": "wiki", "name": "Wiki", "description": "Everybody's", "callbackURLs": [CALLBACK, "http://localhost:*/cb"],
+        "id": "wiki", "name": "Wiki", "notes": "Everybody's", "callbackURLs": [CALLBACK, "http://localhost:*/cb"],
         "logoutCallbackURLs": ["https://wiki.example.org/bye"], "launchURL": "https://wiki.example.org", "pkceEnabled": True,
         "requiresPushedAuthorizationRequests": True, "skipConsent": True, "accessTokenDurationMinutes": 5, "backchannelLogoutURL": f"{CALLBACK}/bye",
         "credentials": {"federatedIdentities": [

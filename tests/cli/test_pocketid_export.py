@@ -20,7 +20,7 @@ from tests.cli.pocketid_harness import (
     machine,
     populate,
 )
-from tests.fakes.pocketid import API_KEY, Fake, running
+from tests.fakes.pocketid import API_KEY, LATEST, Fake, running
 
 from moorage.core.meta import JsonObject
 
@@ -30,8 +30,8 @@ LOGO = "https://icons.example.org/{{name}}.png"
 
 
 @contextmanager
-def populated_server(folder: Path, kubeconfig: Path) -> Iterator[Harness]:
-    fake = Fake(config={"autoCreateOidcClientSecret": "false"})
+def populated_server(folder: Path, kubeconfig: Path, *version: str) -> Iterator[Harness]:
+    fake = Fake(*version, config={"autoCreateOidcClientSecret": "false"})
     with running(fake) as url:
         populate(fake, url)
         yield Harness(fake, url, kubeconfig, folder)
@@ -68,24 +68,25 @@ def test_applying_an_export_adopts_everything_without_writing_to_the_server(env:
     ])  # fmt: skip
     env.wait_until_ready(items)
     env.wait_for_resyncs()
-    assert [f"{entry.method} {entry.path}" for entry in env.fake.journal.writes()] == []
+    changes = [entry.route for entry in env.fake.journal.writes() if entry.status < 400]
+    hides_token = env.fake.level >= (3, 0)
+    assert changes == (["scim/service-provider/{id}"] if hides_token else [])
     assert env.fake.authenticates("wiki", WIKI_SECRET)
     assert "client_secret" not in env.get("Secret", f"{wiki}-oidc-credentials")["data"]
 
     again = env.moorage("pocketid", "export", "-o", "json")
     answer = json.loads(again.stdout)
     assert (again.returncode, answer["items"], answer["needed"]) == (1, [], [])
-    assert {item["id"] for item in answer["leftOut"]} == {"bidi", "closed", "old"}
+    assert {item["id"] for item in answer["leftOut"]} == {"bidi", "old"}
     assert len(answer["skipped"]) == len(items) - 1 + 2, "all but the instance, and two objects of the directory"
 
     orphans = env.moorage("pocketid", "orphans", "-o", "json")
     assert orphans.returncode == 1
     assert [(item["kind"], item["id"]) for item in json.loads(orphans.stdout)] == [
-        ("PocketIDOIDCClient", "closed"),
         ("PocketIDOIDCClient", "old"),
         ("PocketIDOIDCClient", "bidi"),
     ]
-    for id in ("bidi", "closed", "old"):
+    for id in ("bidi", "old"):
         env.fake.store.delete_client(id)
     orphans = env.moorage("pocketid", "orphans")
     assert (orphans.returncode, orphans.stdout) == (0, "no orphans: every object checked is owned by a resource\n")
@@ -125,7 +126,7 @@ def test_exported_client_has_every_non_default_field(server: Harness) -> None:
             {"issuer": "https://ci.example.org", "audience": "wiki", "jwks": "https://ci.example.org/keys"},
         ],
         "secret": {"storeClientSecret": False},
-        "description": "Everybody's",
+        "notes": "Everybody's",
         "launchUrl": "https://wiki.example.org",
         "requiresPushedAuthorizationRequests": True,
         "skipConsent": True,
@@ -148,7 +149,8 @@ def test_exported_client_has_every_non_default_field(server: Harness) -> None:
         "logo": {"autoGenerate": False},
         "deletionPolicy": "Retain",
     }
-    assert by_id[DOCUMENT][1].keys() == {"clientID", "description", "logo", "deletionPolicy"}
+    assert by_id["closed"][1]["allowedUserGroups"] == []
+    assert by_id[DOCUMENT][1].keys() == {"clientID", "notes", "logo", "deletionPolicy"}
     _assert_no_secret_printed(server)
 
 
@@ -209,16 +211,12 @@ def test_names_are_unique_and_stable_and_omissions_are_reported(server: Harness)
     assert "\u202e" not in done.stdout + done.stderr
     left = [line for line in done.stderr.splitlines() if line.startswith("left out")]
     assert [line.partition(": ")[2].partition("):")[0] for line in left] == [
-        "client 'Closed' (id closed", "client 'a\\u202egnp x' (id bidi", "client 'Old' (id old",
+        "client 'a\\u202egnp x' (id bidi", "client 'Old' (id old",
     ]  # fmt: skip
-    said = (
-        "it is restricted but has no groups, which a manifest cannot express; give it a group first",
-        "remove them",
-        "javascript: URL",
-    )
+    said = ("remove them", "javascript: URL")
     assert all(line.endswith(why) for line, why in zip(left, said, strict=True))
     assert all(f"# {line}\n" in done.stdout for line in left)
-    assert done.stderr.splitlines()[0] == "exported: 7 clients, 2 groups, 1 api, 1 user"
+    assert done.stderr.splitlines()[0] == "exported: 8 clients, 2 groups, 1 api, 1 user"
     checked = server.moorage("lint", "-", given=done.stdout)
     assert checked.returncode == 0, checked.stdout
 
@@ -226,3 +224,23 @@ def test_names_are_unique_and_stable_and_omissions_are_reported(server: Harness)
 def _assert_no_secret_printed(env: Harness) -> None:
     output = "\n".join(env.printed)
     assert [secret for secret in SECRETS if secret in output] == []
+
+
+def test_settings_of_version_3_are_exported_without_the_built_in_api(tmp_path: Path) -> None:
+    id = "team/wiki?v=3"
+    with populated_server(tmp_path, tmp_path / "no-kubeconfig", LATEST) as server:
+        store = server.fake.store
+        settings = {**store.clients["kana"].settings, "deviceCodeEnabled": False, "tokenSigningAlg": "ES256"}
+        store.clients[id] = type(store.clients["kana"])(id, {**settings, "isGroupRestricted": True})
+        server.fake.grant_built_in_api(id, ["users:read"])
+        for provider in store.providers.values():
+            provider.disabled = True
+
+        done = server.moorage("pocketid", "export", "--url", server.url, "--api-key-file", server.key_file)
+
+    items = documents(done.stdout)
+    by_id = {spec["clientID"]: spec for spec in specs_by_name(items, "PocketIDOIDCClient").values()}
+    assert (by_id[id]["deviceCodeEnabled"], by_id[id]["tokenSigningAlg"]) == (False, "ES256")
+    assert "apiAccess" not in by_id[id]
+    assert by_id["wiki"]["scim"]["disabled"] is True
+    assert list(specs_by_name(items, "PocketIDAPI")) == ["orders-api"]

@@ -186,9 +186,11 @@ moorage/pocketid/user/authorization.py:
     tests/pocketid/lifecycle/test_retained_user.py]
   functions: [is_namesake]
 moorage/pocketid/oidcclient/registration/restrictions.py:
-  tests: [tests/pocketid/oidcclient/test_restrictions.py, tests/pocketid/oidcclient/test_takeover.py]
+  tests: [tests/pocketid/oidcclient/test_restrictions.py, tests/pocketid/oidcclient/test_takeover.py,
+    tests/pocketid/oidcclient/test_version_3.py]
 moorage/pocketid/migrations.py:
-  tests: [tests/pocketid/test_selection.py, tests/pocketid/test_namespaces.py]
+  tests: [tests/pocketid/test_selection.py, tests/pocketid/test_namespaces.py,
+    tests/pocketid/oidcclient/test_empty_group_list.py]
 moorage/pocketid/tenancy/namespaces.py:
   tests: [tests/pocketid/test_selection.py, tests/pocketid/test_namespaces.py]
   functions: [admits]

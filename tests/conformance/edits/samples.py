@@ -258,6 +258,8 @@ def _instances():
         "adminNamespaces": ["team"],
         "OIDCClientRotation": {"minSpacing": "1h"},
     }
+    credentials = {"clientID": {"valueFrom": KEY}, "clientSecretRef": KEY}
+    yield {"external": {"url": "https://id.example.test", "clientCredentials": credentials}}
 
     generated = {"encryptionKey": {"generate": True}}
     for source in (
