@@ -43,6 +43,7 @@ MIXED = (
     "moorage.openstack.public_endpoint",
     "moorage.pocketid.instance.workload.children",
     "moorage.pocketid.lifecycle.client_factory",
+    "moorage.pocketid.rest.caller",
     "moorage.pocketid.rest.listings",
     "moorage.pocketid.rest.pagination",
     "moorage.pocketid.rest.requests",

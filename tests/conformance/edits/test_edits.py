@@ -21,7 +21,10 @@ from tests.conformance.edits.samples import samples
 
 from moorage.app.systems import KINDS
 
-NO_SAMPLE = {"Cinder": {"spec.database.embedded": "Cinder refuses an embedded database"}}
+NO_SAMPLE = {
+    "Cinder": {"spec.database.embedded": "Cinder refuses an embedded database"},
+    "PocketIDOIDCClient": {"spec.claimMappingPolicyRef": "It is refused"},
+}
 REFUSED_AS_EDITS = {
     "remove spec.targetClusterRef",
     "remove spec.federatedIdentities.0.publicKeys",

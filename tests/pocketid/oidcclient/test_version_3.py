@@ -172,6 +172,7 @@ async def test_policy_and_grant_on_the_built_in_api_are_never_erased(env):
     assert await settled(env) == READY
     assert env.server_client().settings["claimMappingPolicyId"] == "minimal"
     assert (BUILT_IN_API, id) in env.fake.store.grants
+    assert "AccessRevoked" not in [event.reason for event in env.events]
 
 
 async def test_stored_duplicate_callback_delays_no_removal(env):

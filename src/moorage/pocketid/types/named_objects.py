@@ -5,7 +5,6 @@ from typing import Any, Final, NamedTuple
 
 _KIND_BY_FIELD: Final = {
     **dict.fromkeys(("secret", "secretRef", "secretKeyRef", "apiKeySecretRef", "nodePublishSecretRef"), "Secret"),
-    "clientSecretRef": "Secret",
     **dict.fromkeys(("configMap", "configMapRef", "configMapKeyRef"), "ConfigMap"),
 }
 
