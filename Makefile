@@ -16,6 +16,9 @@ LOCAL := not e2e and not conformance and not soak and not acceptance
 NOT_UNIT := cli compatibility conformance delegation/integrations docs e2e export real
 # CI installs the wheels only once. `make installed` and `make acceptance` run these files too.
 FURTHER_INSTALLATIONS := bounds first_run pins
+# `make test` runs Pocket-ID's controllers on the fake's newest version, and `make acceptance` on these.
+OLDER_POCKETIDS := 2.14.0 2.19.3 3.0.0
+POCKETID_TESTS = tests/pocketid $(wildcard tests/cli/*pocketid*) tests/guarantees
 COMPILE = $(UV) pip compile -q --universal --generate-hashes --no-emit-index-url $(if $(UPGRADE),--upgrade)
 COMPILE_OWN = $(COMPILE) --python-version $(PYTHON_VERSION)
 # OpenStack's services run on Debian's Python, because they do not support Moorage's yet.
@@ -117,6 +120,7 @@ acceptance: .venv/.ready  ## run the slow suites, and the tests on other release
 	@$(PY) tools/testbeds/keycloak.py
 	@$(PYTEST) -m acceptance $(or $(TESTS),tests)
 	@$(if $(TESTS),,$(PY) -m pytest tests/installed)
+	@$(if $(TESTS),,for version in $(OLDER_POCKETIDS); do MOORAGE_TEST_POCKETID_VERSION=$$version $(MAKE) --no-print-directory test TESTS="$(POCKETID_TESTS)"; done)
 
 record: .venv/.ready  ## compare the embedded API server with kube-apiserver 1.36 (built once), and renew the recordings
 	@$(PY) tools/testbeds/conformance.py etcd reference

@@ -36,7 +36,7 @@ from moorage.runtime.manifests import files as manifest_files
 ROOT = Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(ROOT))
 
-from tests.fakes.pocketid import API_KEY, Fake, serving  # noqa: E402
+from tests.fakes.pocketid import API_KEY, LATEST, Fake, serving  # noqa: E402
 from tests.fakes.pocketid.probes import authorize, code_flow, log_in, machine_token  # noqa: E402
 
 CONSOLE = Console(verbose=True)
@@ -269,10 +269,10 @@ async def main() -> None:
     """Start the servers, run the demo and clean up."""
     folder = Path(tempfile.mkdtemp(prefix="moorage-demo-"))
     os.environ["RESYNC_INTERVAL"] = RESYNC
-    fake = Fake("2.17.0")
+    fake = Fake(LATEST)
     try:
         log(
-            "start a fake Pocket-ID and one-machine mode: moorage up (resync every second instead of every two minutes)"
+            f"start a fake Pocket-ID {LATEST} and one-machine mode: moorage up (resync every second instead of every two minutes)"
         )
         async with (
             serving(fake) as url,

@@ -12,11 +12,14 @@ from tests.fakes.pocketid import Fake, serving
 
 from bench.harness.subprocesses import write_json
 
+VERSION = "2.14.0"
+"""Every side of a comparison needs the same server, and the peers are written for this one."""
+
 
 async def _serve(spec: dict[str, Any]) -> None:
     stopped = asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stopped.set)
-    async with serving(Fake(), spec["port"]):
+    async with serving(Fake(VERSION), spec["port"]):
         write_json(Path(spec["ready"]), {})
         await stopped.wait()
 

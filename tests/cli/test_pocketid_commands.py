@@ -9,7 +9,7 @@ import pytest
 import yaml
 from tests.cli.pocketid_harness import NAMESPACE, SECRETS, Harness, machine
 from tests.examples import EXAMPLES
-from tests.fakes.pocketid import API_KEY, Fake, running
+from tests.fakes.pocketid import API_KEY, Fake, running, versions
 from tests.real.ports import free_port
 
 USER = {
@@ -147,7 +147,7 @@ def test_metrics_are_served_at_the_configured_address(env: Harness) -> None:
         in shown
     )
     assert 'controller_runtime_reconcile_total{controller="pocketidoidcclient"' in shown
-    where = f'name="main",namespace="{NAMESPACE}",version="2.17.0"'
+    where = f'name="main",namespace="{NAMESPACE}",version="{versions.default}"'
     assert f'pocketid_operator_instance_info{{app_url="{env.url}",deployment_type="External",{where}}} 1.0' in shown
     assert f'pocketid_operator_usergroup_member_count{{name="staff",namespace="{NAMESPACE}"}} 0.0' in shown
     made = f'instance_name="main",instance_namespace="{NAMESPACE}",operation="created"'

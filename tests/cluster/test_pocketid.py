@@ -7,6 +7,7 @@ import pytest
 from tests.cluster.clients import call
 from tests.cluster.cluster import address
 from tests.docs.commands import ROOT
+from tests.fakes.pocketid import LATEST
 from tests.real.ports import free_port
 from tests.real.process import Command, running
 
@@ -17,7 +18,17 @@ API_KEY = "change-me-to-an-api-key-of-your-server"
 @pytest.fixture
 def server(cluster, tmp_path):
     port = free_port(cluster.host)
-    argv = [sys.executable, "-m", "tests.fakes.pocketid", "--host", cluster.host, "--port", str(port)]
+    argv = [
+        sys.executable,
+        "-m",
+        "tests.fakes.pocketid",
+        "--host",
+        cluster.host,
+        "--port",
+        str(port),
+        "--version",
+        LATEST,
+    ]
     variables = {"PYTHONPATH": str(ROOT), "FAKE_POCKETID_API_KEY": API_KEY}
     with running(Command("pocket-id", argv, tmp_path, variables), port=port):
         yield address(cluster.host, port)
@@ -27,7 +38,7 @@ def test_a_client_gets_working_credentials_and_is_deleted_again(cluster, operato
     def registered():
         return [
             item["name"]
-            for item in call("GET", f"{server}/api/oidc/clients", headers={"X-API-KEY": API_KEY}).json()["data"]
+            for item in call("GET", f"{server}/api/admin/clients", headers={"X-API-KEY": API_KEY}).json()["data"]
         ]
 
     cluster.create_namespace(NAMESPACE)

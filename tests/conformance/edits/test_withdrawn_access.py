@@ -44,7 +44,7 @@ def readiness(kubectl, namespace, name):
 def test_empty_list_allows_no_other_namespace(kubeconfig, tool, tmp_path):
     home, team, outsider = (f"{tool}-{name}" for name in ("home", "team", "outsider"))
     kubectl = Kubectl(kubeconfig, tmp_path, home, programs()[-1])
-    fake = Fake("2.17.0")
+    fake = Fake()
 
     def allow(url, namespaces):
         spec = {"external": {"url": url, "apiKeySecretRef": {"name": "key", "key": "token"}}}

@@ -131,7 +131,6 @@ def _secret(name, **values):
 @asynccontextmanager
 async def running_servers(folder):
     pocketid = Fake()
-    pocketid.upgrade("2.17.0")
 
     with slapd(folder / "slapd") as directory:
         async with (

@@ -154,9 +154,15 @@ async def _repair_deletions(env: Deployment, old: str) -> None:
 async def _revert_manual_edits(env: Deployment) -> None:
     """Manual changes to the settings and the group restriction are reverted."""
     row = await env.server_client()
-    await env.admin("PUT", f"clients/{row['id']}", {**row, "description": "by hand", "isGroupRestricted": False})
+    notes = "notes" if "notes" in row else "description"
+    edited = {
+        name: value
+        for name, value in row.items()
+        if name not in ("id", "clientType", "allowedUserGroups", "pkceSupported")
+    }
+    await env.admin("PUT", f"clients/{row['id']}", edited | {notes: "by hand", "isGroupRestricted": False})
     async with asyncio.timeout(120):
-        while (found := await env.server_client())["description"] or not found["isGroupRestricted"]:  # noqa: ASYNC110
+        while (found := await env.server_client())[notes] or not found["isGroupRestricted"]:  # noqa: ASYNC110
             await asyncio.sleep(TICK)
     assert [group["name"] for group in found["allowedUserGroups"]] == ["staff"]
     assert await env.authenticates((await env.credentials())["client_secret"])

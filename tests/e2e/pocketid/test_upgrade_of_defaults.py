@@ -19,7 +19,12 @@ from tests.real.process import poll
 
 from .deployment import API_KEY, RESYNC, pocketid
 
-pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(500)]
+pytestmark = [
+    pytest.mark.e2e,
+    pytest.mark.acceptance,
+    pytest.mark.timeout(500),
+    pytest.mark.pocketid("2.14.0"),
+]  # the previous release refuses 3.x
 
 AUDIENCE = "https://orders.example.org"
 CALLBACK = "https://app.example.org/cb"

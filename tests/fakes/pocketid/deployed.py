@@ -80,6 +80,9 @@ def start_version_3(fake: Fake) -> socket.socket:
 async def _main() -> None:
     key = _key("ENCRYPTION_KEY")
     fake = Fake(os.environ["FAKE_POCKETID_VERSION"], api_key=_key("STATIC_API_KEY"), app_url=os.environ["APP_URL"])
+    if "ALLOW_INSECURE_CALLBACK_URLS" in os.environ:
+        fake.insecure_callbacks = os.environ["ALLOW_INSECURE_CALLBACK_URLS"] == "true"
+
     load(fake, key)
     _cluster = start_version_3(fake) if fake.level >= V3 else None
     save(fake, key)

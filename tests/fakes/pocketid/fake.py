@@ -38,6 +38,7 @@ from .model import (
     digest,
     new_id,
 )
+from .secrets import MARK
 from .serializers import Serializer
 from .tokens import Issued
 from .versions import NEWEST, V3, Level, admin_path, level_of
@@ -189,6 +190,15 @@ class Fake:
         )
 
     # --- direct access for tests
+
+    def prefix_of(self, secret: str) -> str:
+        """The start of a client secret that the server lists."""
+        marked = self.level >= (3, 3) and secret.startswith(MARK)
+        return secret[: len(MARK) + 4] if marked else secret[:4]
+
+    def create_no_first_secret(self) -> None:
+        """Turn off the setting by which a new client gets a secret, so that the first one takes its own request."""
+        self.config["autoCreateOidcClientSecret"] = "false"
 
     def place_legacy_secret(self, client: str, value: str) -> str:
         """Add a secret without a prefix, as the upgrade from single-secret versions does, and return its ID."""

@@ -53,6 +53,11 @@ class Fault:
     reached: asyncio.Event = field(default_factory=asyncio.Event)
     loop: asyncio.AbstractEventLoop | None = None
 
+    @property
+    def replaces_response(self) -> bool:
+        """Whether the response is one that the server itself would never send."""
+        return self.kind in ("drop_before", "page", "redirect") or (self.kind == "status" and self.status < 400)
+
     def release(self) -> None:
         """Let held requests continue. Safe to call from any thread."""
         if self.loop is None or self.loop.is_closed():
@@ -112,6 +117,10 @@ class Faults:
         return next((rule for rule in self.rules if rule.matches(request)), None)
 
 
+def _hashed(body: bytes) -> str:
+    return hashlib.sha256(body).hexdigest()[:16] if body else ""
+
+
 @dataclass(frozen=True)
 class Entry:
     """One logged request: the caller's kind, the route's target and the result. Bodies are only hashed."""
@@ -139,7 +148,9 @@ class Entry:
 
     @property
     def writes(self) -> bool:
-        """Whether the request may have changed state that the operator manages."""
+        """Whether the request may have changed state that the operator manages. An empty patch only asks for rights."""
+        if (self.method, self.body) == ("PATCH", _hashed(b"{}")) and self.status in (403, 404):
+            return False
         return (
             self.method not in ("GET", "HEAD")
             and self.path.startswith("/api/")
@@ -156,7 +167,7 @@ class Journal:
 
     def note(self, request: Request, route: str, who: str, status: int) -> None:
         self._count += 1
-        body = hashlib.sha256(request.body).hexdigest()[:16] if request.body else ""
+        body = _hashed(request.body)
         self.entries.append(Entry(self._count, request.method, request.path, route, who, status, body))
 
     def clear(self) -> None:

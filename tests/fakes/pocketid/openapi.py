@@ -35,6 +35,10 @@ UNDOCUMENTED = re.compile(
 """The protocol's own endpoints, which the document leaves out."""
 
 SCHEMES = {"static": "apiKey", "key": "apiKey", "client": "oauth2ClientCredentials", "session": "session"}
+UNSORTED = ("sort[column]", "id")
+"""Moorage asks for the stored order with a column that is not sortable, which the server's source ignores."""
+UNSORTED = ("sort[column]", "id")
+"""Moorage asks for the stored order with a column that is not sortable, which the server's source ignores."""
 LIMITS = frozenset({"enum", "maxItems", "maxLength", "minItems", "minLength", "maximum", "minimum"})
 """Keywords about values, which come from users. A request may break them, but the fake must then refuse it."""
 
@@ -220,7 +224,7 @@ def _check_query(operation: dict[str, Any], request: Request) -> Iterator[str]:
     for name, value in request.query.items():
         if name not in schemas:
             yield f"the operation has no parameter {name}"
-        elif value not in schemas[name].get("enum", [value]):
+        elif value not in schemas[name].get("enum", [value]) and (name, value) != UNSORTED:
             yield f"the parameter {name} cannot be {value}"
 
 

@@ -61,8 +61,7 @@ def _moment(text: str) -> float:
 def add_secret(call: Call, client: Client, value: str | None, expires: str | None) -> dict[str, Any]:
     """Add a secret and return the only response that reveals it."""
     value = value or generated(call)
-    marked = call.fake.level >= (3, 3) and value.startswith(MARK)
-    secret = Secret(digest(value), value[: 4 + len(MARK) * marked], call.now, expires)
+    secret = Secret(digest(value), call.fake.prefix_of(value), call.now, expires)
     client.secrets.append(secret)
     call.fake.issued_secrets.setdefault(client.id, []).append(value)
     return call.fake.serialize.secret(secret) | {"secret": value}
@@ -70,7 +69,7 @@ def add_secret(call: Call, client: Client, value: str | None, expires: str | Non
 
 def generated(call: Call) -> str:
     """32 letters and digits after the mark; a test may force how the next ones begin."""
-    forced = call.fake.forced_prefixes.popleft() if call.fake.forced_prefixes else ""
+    forced = call.fake.forced_prefixes.popleft().removeprefix(MARK) if call.fake.forced_prefixes else ""
     mark = MARK if call.fake.level >= (3, 3) else ""
     return mark + forced + "".join(secrets.choice(ALPHABET) for _ in range(32 - len(forced)))
 

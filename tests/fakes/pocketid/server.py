@@ -47,8 +47,7 @@ async def handle_request(fake: Fake, request: Request) -> tuple[Response, Fault 
 
     fake.journal.note(request, target_of(route[0].template) if route else "", caller.kind, response.status)
     if level == fake.level >= V3:
-        replaced = fault is not None and fault.kind in ("drop_before", "page", "redirect")
-        _check_exchange(fake, request, caller, None if replaced else response)
+        _check_exchange(fake, request, caller, None if fault is not None and fault.replaces_response else response)
     return response, fault
 
 

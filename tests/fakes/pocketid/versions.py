@@ -9,14 +9,14 @@ Level = tuple[int, int]
 V3: Level = (3, 0)
 NEWEST: Level = (3, 6)
 
-SETTING = "MOORAGE_TEST_POCKETID_VERSION"
-default = os.environ.get(SETTING) or "2.14.0"
-"""The version of a fake for which a test names none."""
-
 LAST_2X = "2.19.3"
 LATEST = "3.6.0"
 COMPARED = (LAST_2X, "3.0.0", LATEST)
 """The versions for a test whose subject depends on the version."""
+
+SETTING = "MOORAGE_TEST_POCKETID_VERSION"
+default = os.environ.get(SETTING) or LATEST
+"""The version of a fake for which a test names none."""
 
 ALL_SETTINGS = "application-configuration/all"
 """This target keeps its 2.x name, which distinguishes it from the public settings."""

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import NoReturn
 
 import pytest
-from tests.fakes.pocketid import Fake, serving
+from tests.fakes.pocketid import COMPARED, Fake, serving
 
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls
@@ -14,6 +14,9 @@ from moorage.pocketid.rest.client import PocketID
 from moorage.pocketid.rest.errors import PocketIDError
 from moorage.pocketid.rest.models import STATIC_KEY_OWNER
 from moorage.pocketid.rest.requests import Server
+
+ON_REAL_SERVER = bool(os.environ.get("MOORAGE_CONTRACT"))
+"""Only the make target sets this, so a POCKETID_URL in the shell never redirects `make test`."""
 
 
 def refuse(reason: str) -> NoReturn:
@@ -48,11 +51,10 @@ async def http() -> AsyncIterator[Calls]:
         yield calls
 
 
-@pytest.fixture
-async def pocketid(http: Calls) -> AsyncIterator[PocketID]:
-    # Only the make target sets this, so a POCKETID_URL in the shell never redirects `make test`.
-    if not os.environ.get("MOORAGE_CONTRACT"):
-        fake = Fake()
+@pytest.fixture(params=["configured"] if ON_REAL_SERVER else ["2.14.0", *COMPARED])
+async def pocketid(request: pytest.FixtureRequest, http: Calls) -> AsyncIterator[PocketID]:
+    if not ON_REAL_SERVER:
+        fake = Fake(request.param)
         async with serving(fake) as url:
             yield PocketID(http, Server(url, SecretText(fake.api_key)))
         return
@@ -61,7 +63,7 @@ async def pocketid(http: Calls) -> AsyncIterator[PocketID]:
         before = await objects(server)
     except PocketIDError as error:
         refuse(f"cannot check that the server is empty: {error}")
-    if kinds := sorted({kind for kind, _ in before} - {"APIs"}):  # a new server may have a built-in API
+    if kinds := sorted({kind for kind, _ in before}):
         refuse(f"the server has {' and '.join(kinds)}, and these tests write: use a new server with STATIC_API_KEY")
     yield server
     for (kind, id), delete in (await objects(server)).items():

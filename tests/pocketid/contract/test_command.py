@@ -5,7 +5,7 @@ import os
 from pathlib import Path
 
 import pytest
-from tests.fakes.pocketid import Fake, serving
+from tests.fakes.pocketid import LAST_2X, LATEST, Fake, serving
 
 pytestmark = pytest.mark.e2e
 
@@ -25,14 +25,16 @@ async def make_contract(fake, **variables):
     return process.returncode, output, {entry.method for entry in fake.journal}
 
 
-async def test_empty_server_passes_and_is_left_empty(tmp_path):
-    fake = Fake("2.19.3")
+@pytest.mark.parametrize(("version", "more_methods"), [(LAST_2X, set()), (LATEST, {"PATCH"})])
+async def test_empty_server_passes_and_is_left_empty(tmp_path, version, more_methods):
+    fake = Fake(version)
     (tmp_path / "key").write_text(f"{fake.api_key}\n")
     code, output, methods = await make_contract(fake, POCKETID_API_KEY_FILE=str(tmp_path / "key"))
     assert code == 0, output
-    assert methods == {"GET", "POST", "PUT", "DELETE"}
+    assert methods == {"GET", "POST", "PUT", "DELETE"} | more_methods
     assert not fake.store.clients
     assert not fake.store.groups
+    assert not fake.store.apis
 
 
 async def test_server_with_data_is_refused_before_any_write():

@@ -9,11 +9,26 @@ from tests.pocketid.contract.clients import WHOLE
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls
 from moorage.pocketid.rest.client import PocketID
-from moorage.pocketid.rest.errors import AlreadyExists, Forbidden, NotFound
+from moorage.pocketid.rest.errors import AlreadyExists, Forbidden, NotFound, Refused
 from moorage.pocketid.rest.models import Access, Claim, Permission
 from moorage.pocketid.rest.requests import Server
 from moorage.pocketid.rest.version import Feature
 from moorage.pocketid.user.keys import default_scopes
+
+
+async def is_at_least(pocketid: PocketID, *version: int) -> bool:
+    """Whether the server has this version. A build that is no release counts as the newest."""
+    number = (await pocketid.get_current_version()).number
+    return number is None or number >= version
+
+
+async def needs(pocketid: PocketID, *version: int) -> None:
+    if not await is_at_least(pocketid, *version):
+        pytest.skip(f"needs Pocket-ID {'.'.join(map(str, version))}")
+
+
+def tomorrow() -> datetime:
+    return datetime.now(UTC) + timedelta(days=1)
 
 
 async def test_version_is_supported(pocketid: PocketID) -> None:
@@ -100,10 +115,8 @@ async def test_api_permission_and_grant_operations(pocketid: PocketID) -> None:
     assert [(row.id, row.name, row.access) for row in await pocketid.list_api_holders(api.id)] == [
         ("app", "app", wanted)
     ]
-    narrowed = await pocketid.set_api_client_grant(
-        api.id, "app", Access(client=True, client_permissions=frozenset({ids["read"], "nope"}))
-    )
-    assert narrowed.client_permissions == {ids["read"]}
+    await pocketid.set_api_client_grant(api.id, "app", Access(client=True, client_permissions=frozenset({ids["read"]})))
+    assert (await pocketid.list_api_holders(api.id))[0].access.client_permissions == {ids["read"]}
     opened = await pocketid.set_api_cimd_access(api.id, True, [ids["read"]])
     assert (opened.allow_cimd, [item.key for item in opened.permissions if item.allowed_for_cimd]) == (True, ["read"])
     await pocketid.remove_api_client_grant(api.id, "app")
@@ -138,9 +151,8 @@ async def test_user_login_code_and_api_key_operations(pocketid: PocketID, http: 
     assert await pocketid.update_user_custom_claims(user.id, [Claim("k", "v")]) == (Claim("k", "v"),)
     code = await pocketid.create_one_time_access_token(user.id, timedelta(hours=1))
     assert len(code.reveal()) == 12
-    tomorrow = datetime.now(UTC) + timedelta(days=1)
     scopes = sorted(default_scopes(is_admin=True)) if await pocketid.supports(Feature.KEY_SCOPES) else []
-    created = await pocketid.create_api_key_for_user(user.id, "automation", tomorrow, "for CI", scopes)
+    created = await pocketid.create_api_key_for_user(user.id, "automation", tomorrow(), "for CI", scopes)
     own = PocketID(http, Server(pocketid.url, created.token))
     assert user.id in {item.id for item in await own.list_users()}
     if scopes:
@@ -154,6 +166,69 @@ async def test_user_login_code_and_api_key_operations(pocketid: PocketID, http: 
     changed = await pocketid.update_user(await pocketid.get_user(user.id), {"disabled": True})
     assert (changed.disabled, changed.is_admin, changed.email) == (True, True, "ann@example.com")
     with pytest.raises(Forbidden):
-        await pocketid.create_api_key_for_user(user.id, "again", tomorrow, scopes=scopes)
+        await pocketid.create_api_key_for_user(user.id, "again", tomorrow(), scopes=scopes)
     await pocketid.delete_user(user.id)
     assert await pocketid.find_user_named("ann") is None
+
+
+async def test_listed_prefix_begins_the_secret(pocketid: PocketID) -> None:
+    await pocketid.create_oidc_client({"id": "app", "name": "app"})
+    for supplied in (None, SecretText("pid_cs_a-supplied-secret-value")):
+        created = await pocketid.create_oidc_client_secret("app", supplied)
+        length = 11 if await is_at_least(pocketid, 3, 3) else 4
+        assert created.secret.prefix == created.value.reveal()[:length]
+
+
+async def test_unknown_permission_is_never_granted(pocketid: PocketID) -> None:
+    await pocketid.create_oidc_client({"id": "app", "name": "app"})
+    api = await pocketid.create_api("Orders", "https://orders.example")
+    unknown = Access(client=True, client_permissions=frozenset({"nope"}))
+
+    if await is_at_least(pocketid, 3, 2):
+        with pytest.raises(Refused):
+            await pocketid.set_api_client_grant(api.id, "app", unknown)
+    else:
+        assert await pocketid.set_api_client_grant(api.id, "app", unknown) == Access(client=True)
+
+
+# --- version 3
+
+
+async def test_update_keeps_what_it_does_not_name(pocketid: PocketID) -> None:
+    await needs(pocketid, 3, 0)
+    kept = {"disabled": True, "deviceCodeEnabled": False, "tokenSigningAlg": "ES256", "notes": "kept"}
+    stale = (await pocketid.create_oidc_client({"id": "app", "name": "app"})).client
+    await pocketid.update_oidc_client(stale, kept)
+    assert (await pocketid.update_oidc_client(stale, {"name": "renamed"})).raw.items() >= kept.items()
+
+    group = await pocketid.create_user_group("devs", "Developers")
+    await pocketid.update_user_group_notes(group.id, "kept")
+    assert (await pocketid.update_user_group(group.id, "engineers", "Engineers")).notes == "kept"
+
+    api = await pocketid.create_api("Orders", "https://orders.example")
+    await pocketid.update_api_setting(api.id, Feature.API_SIGNING_ALG, "ES256")
+    assert (await pocketid.update_api(api.id, "Renamed")).access_token_signing_alg == "ES256"
+
+
+async def test_built_in_api_is_hidden_and_its_resource_reserved(pocketid: PocketID) -> None:
+    await needs(pocketid, 3, 0)
+    assert await pocketid.list_apis() == ()
+    with pytest.raises(Refused):
+        await pocketid.create_api("Mine", f"{await pocketid.get_issuer()}/api")
+
+
+async def test_key_has_only_its_scopes(pocketid: PocketID, http: Calls) -> None:
+    await needs(pocketid, 3, 0)
+    user = await pocketid.create_user({"username": "ann", "email": "ann@example.com", "isAdmin": True})
+    created = await pocketid.create_api_key_for_user(user.id, "clients", tomorrow(), scopes=["clients:write"])
+    own = PocketID(http, Server(pocketid.url, created.token))
+
+    assert await pocketid.missing_write_scopes() == ()
+    assert set(await own.missing_write_scopes()) == {"users:write", "groups:write", "apis:write"}
+    with pytest.raises(Forbidden) as refused:
+        await own.list_users()
+    assert refused.value.scope == "users:read"
+
+    with pytest.raises(Forbidden):
+        await pocketid.create_api_key_for_user(user.id, "root", tomorrow(), scopes=["admin-access:write"])
+    await pocketid.log_out()

@@ -232,7 +232,8 @@ async def test_fake_runs_as_a_process_with_a_control_api(http: aiohttp.ClientSes
         assert (await pocketid.get_current_version()).text == "2.17.0"
         async with http.get(f"{url}/_fake/journal") as answer:
             entries = (await answer.json())["entries"]
-        assert [(entry["method"], entry["status"]) for entry in entries] == [("POST", 201), ("GET", 503), ("GET", 200)]
+        requests = [(entry["method"], entry["status"]) for entry in entries]
+        assert requests == [("GET", 200), ("POST", 201), ("GET", 503), ("GET", 200)]
         await calls.close()
     finally:
         program.terminate()

@@ -50,7 +50,7 @@ async def test_wrong_request_is_caught(line, body, named):
     assert named in found
 
 
-@pytest.mark.parametrize("query", [{"page": "1"}, {"sort[column]": "id"}])
+@pytest.mark.parametrize("query", [{"page": "1"}, {"sort[column]": "description"}])
 async def test_wrong_parameter_is_caught(query):
     _, found = await exchange(Fake(LATEST), "GET /api/admin/clients", **query)
     assert "parameter" in found

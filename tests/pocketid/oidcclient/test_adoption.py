@@ -233,6 +233,7 @@ async def test_deletion_finishes_if_the_instance_is_gone(env: Harness) -> None:
 @pytest.mark.case("PIDX3")
 async def test_first_secret_with_a_lost_response_gets_no_overlap(env: Harness) -> None:
     """No application can have received it."""
+    env.fake.create_no_first_secret()
     env.fake.faults.add("drop_after", method="POST", path="*/secrets")
     await env.create(clientSecretOverlap="24h")
     await env.reconcile_once()
@@ -246,6 +247,8 @@ async def test_first_secret_with_a_lost_response_gets_no_overlap(env: Harness) -
 @pytest.mark.parametrize("path", ["clients", "*/secrets"])
 @pytest.mark.case("PIDX3")
 async def test_lost_create_response_causes_no_duplicate(env: Harness, path: str) -> None:
+    if path == "*/secrets":
+        env.fake.create_no_first_secret()
     env.fake.faults.add("drop_after", method="POST", path=path)
     await env.create()
     await env.settle()

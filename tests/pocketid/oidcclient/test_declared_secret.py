@@ -64,6 +64,7 @@ async def test_replaced_value_is_retired_immediately_without_an_overlap(env: Har
 
 @each_mode
 async def test_replaced_value_is_retired_after_the_overlap(env: Harness, spec: dict[str, Any]) -> None:
+    env.fake.create_no_first_secret()
     await create_and_replace(env, **spec)
     assert await authenticate(env, OLD, NEW) == [True, True]
     assert [item.get("current", False) for item in (await env.status())["secrets"]] == [False, True]
@@ -108,6 +109,7 @@ async def test_new_revisions_do_not_shorten_the_overlap(env: Harness, spec: dict
 @each_mode
 async def test_repeated_pushes_by_one_process_do_not_accumulate(env: Harness, spec: dict[str, Any]) -> None:
     """The first push is kept, because the overlap of the replaced value starts with it."""
+    env.fake.create_no_first_secret()
     await env.set_secret("source", value=OLD)
     await env.create(clientSecretRef=REF, clientSecretOverlap="24h", **spec)
     async with env.context() as ctx:
@@ -277,7 +279,7 @@ async def test_status_reveals_no_part_of_a_secret(env: Harness) -> None:
     await env.settle()
     drawn = await env.status()
     assert drawn["clientSecret"]["id"] == env.server_client().secrets[0].id
-    assert (await env.verified_secret())[:4] not in str(drawn)
+    assert env.fake.prefix_of(await env.verified_secret())[-4:] not in str(drawn)
     await env.set_secret("source", value=OLD)
     await env.edit(clientSecretRef=REF)
     await env.settle()

@@ -2,6 +2,7 @@
 
 import pytest
 from tests.crashpoints import Fence, Killed, reconcile_until_stable
+from tests.fakes.pocketid import LAST_2X, LATEST
 from tests.fakes.pocketid.model import Api, Permission, Provider
 
 from moorage.core.meta import Key
@@ -147,6 +148,7 @@ async def test_server_error_on_a_logo_is_retried_immediately(env: Harness) -> No
 
 
 @pytest.mark.case("PIDA1")
+@pytest.mark.pocketid(LAST_2X, "3.0.0")
 async def test_partially_applied_grant_is_reported(env: Harness) -> None:
     """The permission is gone from Pocket-ID, but the PocketIDAPI's status still lists it."""
     id = await env.create_api("orders", AUDIENCE, "read", "write")
@@ -168,7 +170,26 @@ async def test_partially_applied_grant_is_reported(env: Harness) -> None:
     assert grants(env)[id] == (False, True, set(), {kept.id, lost.id})
 
 
+@pytest.mark.pocketid(LATEST)
+async def test_grant_with_a_lost_permission_is_refused_until_it_is_back(env: Harness) -> None:
+    """Since 3.2 the server applies a whole grant or none of it."""
+    id = await env.create_api("orders", AUDIENCE, "read", "write")
+    kept, lost = env.fake.store.apis[id].permissions
+    env.fake.store.apis[id].permissions.remove(lost)
+    await env.create(apiAccess=[access("orders", clientPermissions=["read", "write"])])
+    await env.reconcile_once()
+    assert (await env.ready_status())[0] == "False/APIAccessReconcileError"
+    assert grants(env) == {}
+    await env.verified_secret()
+
+    env.fake.store.apis[id].permissions.append(lost)
+    await env.settle()
+    assert (await env.ready_status())[0] == "True/Reconciled"
+    assert grants(env)[id] == (False, True, set(), {kept.id, lost.id})
+
+
 @pytest.mark.slow
+@pytest.mark.pocketid("3.0.0")
 async def test_partially_applied_grant_is_resent_hourly(env: Harness) -> None:
     id = await env.create_api("orders", AUDIENCE, "read", "write")
     env.fake.store.apis[id].permissions.pop()

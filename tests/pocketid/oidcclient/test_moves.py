@@ -49,6 +49,7 @@ class Servers:
 
     def block(self, name: str) -> None:
         """Make this server reject new secrets, so that a move to it cannot finish."""
+        self.fakes[name].create_no_first_secret()
         self.fakes[name].faults.add("status", method="POST", path="*/secrets", status=400, times=-1)
 
     def unblock(self) -> None:
@@ -198,7 +199,7 @@ async def test_declared_id_moves_with_storing_disabled(tmp_path: Path, back: boo
     async with three_servers(tmp_path, clientID="wiki-app", secret={"storeClientSecret": False}) as servers:
         pasted = "pasted-by-a-person-012345"
         servers.env.fake.place_legacy_secret("wiki-app", pasted)
-        servers.env.server_client("wiki-app").secrets[-1].prefix = pasted[:4]
+        servers.env.server_client("wiki-app").secrets[-1].prefix = servers.env.fake.prefix_of(pasted)
         servers.fakes["pocketid"].faults.add("status", method="DELETE", path="clients/*", status=503, times=-1)
         await servers.move("second")
         assert await servers.working_server() == "second"

@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 from tests.crashpoints import reconcile_until_stable
+from tests.fakes.pocketid import COMPARED
 
 from moorage.core.meta import Key
 from moorage.core.outcome import Done
@@ -14,6 +15,7 @@ from moorage.pocketid.types.oidcclient import KIND
 from .harness import CALLBACK, KEY, NAMESPACE, SECRET, Harness
 
 
+@pytest.mark.pocketid("2.14.0", *COMPARED)
 async def test_client_is_created_and_its_stored_secret_authenticates(env: Harness) -> None:
     await env.create()
     assert isinstance(await env.settle(), Done)
@@ -24,12 +26,9 @@ async def test_client_is_created_and_its_stored_secret_authenticates(env: Harnes
     assert stored["token_url"] == f"{env.url}/api/oidc/token"
     assert stored["callback_urls"] == f'["{CALLBACK}"]'
     await env.verified_secret()
-    assert env.fake.journal.calls()[:4] == [
-        "GET clients",
-        "POST clients",
-        f"POST clients/{created.id}/secrets",
-        f"GET clients/{created.id}",
-    ]
+    own_secret = [f"POST clients/{created.id}/secrets"] if env.fake.level < (2, 17) else []
+    requests = ["GET clients", "POST clients", *own_secret, f"GET clients/{created.id}"]
+    assert env.fake.journal.calls()[: len(requests)] == requests
     status = await env.status()
     assert status["clientID"] == created.id
     assert status["instance"] == {"namespace": NAMESPACE, "name": "pocketid", "url": env.url}

@@ -57,7 +57,7 @@ async def test_secrets_appear_in_no_status_event_metric_or_log(env: Harness, cap
     output += json.dumps(await env.annotations())
     for value in (first, second, env.fake.api_key):
         assert value not in output
-    assert f'"{second[:4]}"' not in output
+    assert f'"{env.fake.prefix_of(second)}"' not in output
 
 
 # --- the instance

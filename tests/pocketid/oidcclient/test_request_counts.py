@@ -5,10 +5,12 @@ page of the shared list, plus one for each feature that the list omits, and writ
 """
 
 from collections import Counter
+from pathlib import Path
 from typing import Any
 
 import pytest
 from tests.crashpoints import reconcile_until_stable
+from tests.fakes.pocketid import LAST_2X, LATEST, Fake
 
 from moorage.core.meta import Key
 from moorage.pocketid.oidcclient.controller import CONTROLLER
@@ -16,7 +18,7 @@ from moorage.pocketid.types.oidcclient import KIND
 from moorage.runtime.reconciler import Reconciler
 
 from .features import AUDIENCE, JWK, access, icon, identity
-from .harness import NAMESPACE, Harness, sync_cache
+from .harness import NAMESPACE, Harness, harness, sync_cache
 from .simulated_clock import running
 
 FEATURES: dict[str, tuple[int, dict[str, Any]]] = {
@@ -66,6 +68,8 @@ def kubernetes_writes(env: Harness) -> Counter[tuple[str, str]]:
 async def test_first_convergence_takes_three_requests_plus_one_per_feature(env: Harness, name: str) -> None:
     """The three create the client, create its secret and read it back."""
     extra, spec = FEATURES[name]
+    if name == "declared secret" and env.fake.level >= (2, 17):
+        extra += 1  # deletes the secret that the server created with the client
     await create_references(env)
     await env.create(**spec)
     async with env.context() as ctx:
@@ -94,6 +98,7 @@ async def test_declared_id_with_storing_disabled_takes_an_extra_status_write(env
 @pytest.mark.slow
 async def test_ten_clients_share_the_list(env: Harness) -> None:
     """Creation timestamps have whole seconds, so the list may be refreshed once per second of creation."""
+    env.fake.create_no_first_secret()
     async with running(env) as clock:
         env.fake.journal.clear()
         for number in range(10):
@@ -144,6 +149,33 @@ async def test_steady_state_lists_once_per_resync(env: Harness) -> None:
         assert set(lines) == {LISTS[0], LISTS[2]}
         assert lines[LISTS[0]] <= 2 * 16
         assert lines[LISTS[2]] <= 16
+
+
+async def requests_of_a_resync(folder: Path, version: str, count: int) -> Counter[str]:
+    """Count the requests of ten unchanged minutes by route. Of ten clients, one has a group, one an API and one SCIM."""
+    fake = Fake(version)
+    async with harness(folder, fake) as env:
+        await create_references(env)
+        async with running(env) as clock:
+            features = ["groups", "access", "scim", *["plain"] * 7]
+            for number in range(count):
+                await env.create(f"app-{number:04}", **FEATURES[features[number % 10]][1])
+            await clock.run(240)
+            assert len(fake.store.clients) == count
+
+            fake.journal.clear()
+            await clock.run(600)
+            assert env.server_writes() == []
+    return Counter(f"{entry.verb} {entry.route}" for entry in fake.journal)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("count", [4, pytest.param(1000, marks=[pytest.mark.acceptance, pytest.mark.timeout(1800)])])
+async def test_resync_on_version_3_sends_no_more_requests(tmp_path: Path, count: int) -> None:
+    old, new = [await requests_of_a_resync(tmp_path / version, version, count) for version in (LAST_2X, LATEST)]
+    print(f"{LAST_2X}: {dict(old)}\n{LATEST}: {dict(new)}")
+    assert old["GET clients"]
+    assert new - old == Counter()
 
 
 async def test_edit_takes_one_write_and_two_reads(env: Harness) -> None:

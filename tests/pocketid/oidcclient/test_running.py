@@ -55,6 +55,7 @@ async def ready_statuses(env: Harness, *names: str) -> list[str]:
 async def test_permanent_error_is_retried_at_most_once_a_minute(
     env: Harness, method: str, path: str, status: int, code: str
 ) -> None:
+    env.fake.create_no_first_secret()
     env.fake.faults.add("status", method=method, path=path, times=-1, status=status, code=code)
     async with running(env) as clock:
         await env.create()
@@ -105,6 +106,7 @@ async def test_recovers_within_seconds_of_an_outage(env: Harness, outage: float)
     ("GET", "clients"), ("POST", "clients"), ("POST", "*/secrets"), ("GET", "clients/*"),
 ], ids=["list", "create", "secret", "readback"])  # fmt: skip
 async def test_transient_error_recovers_within_its_own_duration(env: Harness, method: str, path: str) -> None:
+    env.fake.create_no_first_secret()
     env.fake.faults.add("status", method=method, path=path, times=-1)
     async with running(env) as clock:
         await env.create()
@@ -141,6 +143,7 @@ async def test_rate_limit_pauses_all_clients_without_backoff(env: Harness) -> No
 
 @pytest.mark.case("PIDX15")
 async def test_rate_limited_write_is_retried_after_retry_after(env: Harness) -> None:
+    env.fake.create_no_first_secret()
     env.fake.faults.add("rate_limit", method="POST", path="clients", retry_after="30")
     env.fake.faults.add("rate_limit", method="POST", path="*/secrets", retry_after="45")
     async with running(env) as clock:
@@ -251,6 +254,7 @@ async def test_higher_ranked_resource_does_not_take_a_client_being_created(
 
 @pytest.mark.case("PIDX20")
 async def test_namespace_deleted_during_secret_creation_leaves_no_client(env: Harness) -> None:
+    env.fake.create_no_first_secret()
     leaving = "leaving"
     await env.client.create(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": leaving}})
     held = {"name": "held", "namespace": leaving, "finalizers": ["example.org/held"]}

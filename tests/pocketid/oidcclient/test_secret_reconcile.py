@@ -7,6 +7,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import pytest
+from tests.fakes.pocketid import COMPARED
 
 from moorage.core.meta import Key
 from moorage.kube.errors import Forbidden
@@ -43,6 +44,7 @@ async def test_truncated_or_edited_stored_value_is_replaced(env: Harness, edit: 
 
 
 async def test_replaced_declared_secret_with_the_same_prefix_is_retired(env: Harness) -> None:
+    env.fake.create_no_first_secret()
     old, new = "prod-secret-value-0004", "prod-secret-value-0005"
     await env.set_secret("source", value=old)
     ref = {"name": "source", "key": "value"}
@@ -64,7 +66,7 @@ async def test_manually_stored_valid_secret_is_kept(env: Harness) -> None:
     await create_ready_client(env)
     created = "made-by-hand-at-the-server-012345"
     env.fake.place_legacy_secret(env.server_client().id, created)
-    env.server_client().secrets[-1].prefix = created[:4]
+    env.server_client().secrets[-1].prefix = env.fake.prefix_of(created)
     await env.set_secret(SECRET, client_secret=created)
     await env.settle()
     assert await env.verified_secret() == created
@@ -202,6 +204,7 @@ async def test_manual_edits_of_the_credentials_secret_are_repaired(env: Harness)
 
 @pytest.mark.case("PIDX12")
 async def test_foreign_secret_is_left_alone_and_no_secret_is_created(env: Harness) -> None:
+    env.fake.create_no_first_secret()
     await env.set_secret(SECRET, password="mine")
     await env.create()
     await env.settle()
@@ -387,13 +390,14 @@ async def test_the_spacing_of_the_instance_defers_the_next_scheduled_rotation(en
 
 
 @pytest.mark.case("PIDS6", "PIDS7")
+@pytest.mark.pocketid(*COMPARED)
 async def test_secret_with_a_colliding_prefix_is_regenerated(env: Harness) -> None:
     old = await create_ready_client(env, clientSecretOverlap="24h")
-    env.fake.forced_prefixes.extend([old[:4], old[:4]])
+    env.fake.forced_prefixes.extend([env.fake.prefix_of(old), env.fake.prefix_of(old)])
     await env.annotate(regenerate_client_secret="true")
     await env.settle()
     new = await env.verified_secret()
-    assert new[:4] != old[:4]
+    assert env.fake.prefix_of(new) != env.fake.prefix_of(old)
     assert len(env.server_client().secrets) == 2
 
 

@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from tests.fakes.pocketid import COMPARED
 from tests.fakes.pocketid.model import Secret, digest
 
 from moorage.core.meta import Key
@@ -50,9 +51,10 @@ async def test_prefix_match_is_kept_and_a_prefixless_row_is_retired(env: Harness
 
 
 @pytest.mark.case("PIDS2", "PIDS17")
+@pytest.mark.pocketid(*COMPARED)
 async def test_ambiguous_rows_are_kept_until_the_next_rotation(env: Harness) -> None:
     mine = await create_ready_client(env)
-    row(env, mine[:4])
+    row(env, env.fake.prefix_of(mine))
     await env.settle()
     assert env.server_writes() == []
     assert await env.verified_secret() == mine
@@ -86,7 +88,7 @@ async def test_expired_secret_is_replaced(env: Harness) -> None:
 @pytest.mark.case("PIDS4")
 async def test_expired_row_with_the_same_prefix_is_not_ambiguous(env: Harness) -> None:
     mine = await create_ready_client(env)
-    stale = row(env, mine[:4], expires=PAST)
+    stale = row(env, env.fake.prefix_of(mine), expires=PAST)
     await env.settle()
     assert deletions(env) == [stale]
     assert await env.verified_secret() == mine
@@ -131,7 +133,7 @@ async def test_deleted_credentials_secret_is_recreated(env: Harness) -> None:
 @pytest.mark.case("PIDS7")
 async def test_three_collisions_are_reported_and_leave_no_extra_row(env: Harness) -> None:
     old = await create_ready_client(env)
-    env.fake.forced_prefixes.extend([old[:4]] * 3)
+    env.fake.forced_prefixes.extend([env.fake.prefix_of(old)] * 3)
     await regenerate(env)
     await env.reconcile_once()
     assert (await env.ready_status())[0] == "False/SecretReconcileError"
@@ -144,12 +146,13 @@ async def test_three_collisions_are_reported_and_leave_no_extra_row(env: Harness
 @pytest.mark.case("PIDS8")
 async def test_expired_row_is_not_a_collision(env: Harness) -> None:
     old = await create_ready_client(env)
-    row(env, "Zz9z", expires=PAST)
-    env.fake.forced_prefixes.append("Zz9z")
+    taken = env.fake.prefix_of(old)[:-4] + "Zz9z"
+    row(env, taken, expires=PAST)
+    env.fake.forced_prefixes.append(taken)
     await regenerate(env)
     await env.settle()
     new = await env.verified_secret()
-    assert new[:4] == "Zz9z"
+    assert env.fake.prefix_of(new) == taken
     assert new != old
     assert len([line for line in env.server_writes() if line.startswith("POST")]) == 1
 
@@ -183,7 +186,7 @@ async def test_failed_delete_is_reported_and_retried(env: Harness) -> None:
 async def test_twenty_ambiguous_rows_block_rotation(env: Harness) -> None:
     mine = await create_ready_client(env)
     while len(rows(env)) < 20:
-        row(env, mine[:4])
+        row(env, env.fake.prefix_of(mine))
     await regenerate(env)
     await env.settle()
     ready, message = await env.ready_status()

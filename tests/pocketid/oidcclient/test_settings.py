@@ -4,6 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 from tests.crashpoints import reconcile_until_stable
+from tests.fakes.pocketid import COMPARED
 
 from moorage.core.meta import JsonObject, Key
 from moorage.core.outcome import Waiting
@@ -18,6 +19,7 @@ from .harness import CALLBACK, INSTANCE_KEY, KEY, NAMESPACE, Harness, sync_cache
 
 
 @pytest.mark.case("PIDC1")
+@pytest.mark.pocketid(*COMPARED)
 async def test_every_declared_field_is_written(env: Harness) -> None:
     await env.create(
         name="Wiki",

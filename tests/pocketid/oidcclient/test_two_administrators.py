@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 from tests.crashpoints import reconcile_until_stable
-from tests.fakes.pocketid import Fake
+from tests.fakes.pocketid import LAST_2X, LATEST, Fake
 
 from moorage.core.meta import JsonObject, Key
 from moorage.kube.resources import SECRETS
@@ -84,12 +84,13 @@ async def test_first_administrator_keeps_the_name(env: Harness) -> None:
     assert len(env.fake.store.clients) == 1
 
 
+@pytest.mark.pocketid(LAST_2X, LATEST)
 async def test_non_admin_key_makes_the_instance_unready(env: Harness) -> None:
     await create_non_admin_instance(env)
     state, message = await ready_of(env, INSTANCE, THEIR_INSTANCE)
     assert state == "False/NotAdministrator"
     assert 'Secret team-b/pocketid-key, key "token"' in message
-    assert "use an administrator's API key" in message
+    assert ("clients:read" if env.fake.version == LATEST else "use an administrator's API key") in message
     await env.client.patch(SECRETS, Key("team-b", "pocketid-key"), {"stringData": {"token": env.fake.api_key}})
     await env.reconcile_instance(THEIR_INSTANCE)
     assert (await ready_of(env, INSTANCE, THEIR_INSTANCE))[0] == "True/Ready"

@@ -166,11 +166,11 @@ async def test_rate_limit_carries_retry_after(fake: Fake, pocketid: PocketID) ->
 async def test_dropped_connection_is_unreachable_whether_or_not_committed(
     fake: Fake, pocketid: PocketID, kind: str
 ) -> None:
-    await pocketid.create_oidc_client({"id": "app", "name": "app"})
+    before = (await pocketid.create_oidc_client({"id": "app", "name": "app"})).client.secrets
     fake.faults.add(kind, method="POST")  # type: ignore[arg-type]
     with pytest.raises(Unreachable):
         await pocketid.create_oidc_client_secret("app")
-    assert len((await pocketid.get_oidc_client("app")).secrets) == (kind == "drop_after")
+    assert len((await pocketid.get_oidc_client("app")).secrets) - len(before) == (kind == "drop_after")
 
 
 async def test_a_redirect_is_not_followed(fake: Fake, pocketid: PocketID) -> None:

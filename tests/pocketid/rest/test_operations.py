@@ -4,7 +4,7 @@ import asyncio
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from tests.fakes.pocketid import Fake
+from tests.fakes.pocketid import COMPARED, Fake
 from tests.fakes.pocketid.model import CLIENT_SETTINGS_OF_V3
 from tests.pocketid.contract.clients import WHOLE
 
@@ -80,12 +80,14 @@ async def test_writing_back_what_was_read_changes_nothing(fake: Fake, pocketid: 
 
 
 @pytest.mark.case("PIDC1")
+@pytest.mark.pocketid(*COMPARED)
 async def test_body_covers_every_writable_field(fake: Fake, pocketid: PocketID) -> None:
     fake.at_least("2.17.0")
     created = await pocketid.create_oidc_client(WHOLE)
     kept = {name for name in fake.store.clients["whole"].settings if name != "federatedIdentities"} | {"credentials"}
-    assert set(created.client.body()) == kept - {*CLIENT_SETTINGS_OF_V3, "description"} | {"notes"}
-    assert created.client.body().keys() == WHOLE.keys() - {"id"}
+    added = set(CLIENT_SETTINGS_OF_V3) if fake.level >= (3, 0) else set()
+    assert set(created.client.body()) == kept - {*CLIENT_SETTINGS_OF_V3, "description"} | {"notes"} | added
+    assert created.client.body().keys() == WHOLE.keys() - {"id"} | added
 
 
 async def test_unknown_fields_are_written_back_unchanged(pocketid: PocketID) -> None:
@@ -97,6 +99,7 @@ async def test_unknown_fields_are_written_back_unchanged(pocketid: PocketID) -> 
 
 
 @pytest.mark.case("PIDX16")
+@pytest.mark.pocketid("2.14.0")
 async def test_fields_dropped_by_an_older_server_are_listed(fake: Fake, pocketid: PocketID) -> None:
     old = (await pocketid.create_oidc_client(WHOLE)).client
     assert set(dropped(WHOLE, old.raw)) == {"backchannelLogoutURL", "credentials.federatedIdentities[1].publicKeys"}
@@ -114,6 +117,7 @@ async def test_newer_server_creates_a_secret_with_the_client(fake: Fake, pocketi
     assert created.secret.value.reveal() not in str(created.client.raw)
 
 
+@pytest.mark.pocketid("2.14.0")
 async def test_older_server_creates_no_secret_with_the_client(pocketid: PocketID) -> None:
     assert (await pocketid.create_oidc_client({"name": "app"})).secret is None
 
@@ -153,6 +157,7 @@ async def test_failed_group_write_is_retried(fake: Fake, pocketid: PocketID) -> 
 
 async def test_secrets_are_generated_supplied_and_deleted(fake: Fake, pocketid: PocketID) -> None:
     await pocketid.create_oidc_client({"id": "app", "name": "app"})
+    first = [item.id for item in (await pocketid.get_oidc_client("app")).secrets]
     created = await pocketid.create_oidc_client_secret("app")
     given = await pocketid.create_oidc_client_secret(
         "app", SecretText("supplied value 1"), datetime.now(UTC) + timedelta(days=1)
@@ -164,7 +169,7 @@ async def test_secrets_are_generated_supplied_and_deleted(fake: Fake, pocketid: 
     await pocketid.delete_oidc_client_secret("app", created.secret.id)
     assert not fake.authenticates("app", created.value.reveal())
     held = (await pocketid.get_oidc_client("app")).secrets
-    assert [item.id for item in held] == [given.secret.id]
+    assert [item.id for item in held] == [*first, given.secret.id]
     with pytest.raises(NotFound):
         await pocketid.delete_oidc_client_secret("app", created.secret.id)
 
@@ -207,7 +212,7 @@ async def test_requests_are_counted_by_operation_and_result(fake: Fake, pocketid
     with pytest.raises(NotFound):
         await caller.get_oidc_client("nope")
     with pytest.raises(Refused):
-        await caller.create_oidc_client({})
+        await caller.create_oidc_client({"name": "x" * 51})
     assert events == [
         ("get_current_version", "success"),
         ("get_oidc_client", "not_found"),
@@ -227,4 +232,4 @@ async def test_spurious_401_on_concurrent_first_use_is_retried(fake: Fake, pocke
     fake.refuse_first = 3
     caller = [PocketID(http, Server(pocketid.url, SecretText(fake.api_key))) for _ in range(4)]
     versions = await asyncio.gather(*[item.get_current_version() for item in caller])
-    assert {item.text for item in versions} == {"2.14.0"}
+    assert {item.text for item in versions} == {fake.version}

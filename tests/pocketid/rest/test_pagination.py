@@ -1,13 +1,12 @@
 """Pagination: every row is read once, lists that change are read again, and page sizes adapt."""
 
-from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from tests.fakes.pocketid import Fake
-from tests.fakes.pocketid.model import Grant, Group
+from tests.fakes.pocketid.model import ApiKey, Grant, Group
 
 from moorage.pocketid.export.inventory import full_inventory
 from moorage.pocketid.rest import requests
@@ -34,11 +33,11 @@ async def test_equal_sort_values_hide_no_row(fake: Fake, pocketid: PocketID, sam
     """A database that was migrated from SQLite has whole seconds as creation times."""
     apis = [await pocketid.create_api("api", f"https://{number}.example.org") for number in range(120)]
     owner = await pocketid.create_user({"username": "ada", "email": "ada@example.org", "firstName": "Ada"})
-    expiry = datetime.now(UTC) + timedelta(days=1)
     for number in range(120):
         await pocketid.create_oidc_client({"id": f"c{number}", "name": "wiki"})
         fake.store.grants[apis[0].id, f"c{number}"] = Grant(client=True)
-        await pocketid.create_api_key_for_user(owner.id, "deploy", expiry)
+        key = ApiKey(owner.id, str(number), "deploy", None, "2099-01-01T00:00:00Z", fake.clock.now())
+        fake.store.keys[key.id] = key
 
     store = fake.store
     for row in (*store.clients.values(), *store.apis.values(), *store.keys.values()) if same_time else ():
@@ -280,7 +279,8 @@ async def test_list_over_the_memory_limit_is_an_error() -> None:
 async def test_response_that_would_expand_past_the_limit_is_not_decoded(
     fake: Fake, pocketid: PocketID, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    await pocketid.create_oidc_client({"id": "app", "name": "app", "callbackURLs": ["x:/"] * 20_000})
+    await pocketid.create_oidc_client({"id": "app", "name": "app"})
+    fake.store.clients["app"].settings["callbackURLs"] = ["x:/"] * 20_000
     monkeypatch.setattr(requests, "MAX_DECODED_SIZE", 1 << 20)
     decoded: list[int] = []
     monkeypatch.setattr(requests.wire, "loads_or_none", lambda body: decoded.append(len(body)))

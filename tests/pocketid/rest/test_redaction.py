@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 from aiohttp import web
-from tests.fakes.pocketid import Fake, serving
+from tests.fakes.pocketid import LAST_2X, Fake, serving
 from tests.real.certificates import Authority
 
 from moorage.core.secret import SecretText
@@ -93,6 +93,7 @@ async def test_secrets_are_not_in_logs_or_reprs(caplog: pytest.LogCaptureFixture
 
 
 @pytest.mark.case("P2")
+@pytest.mark.pocketid(LAST_2X)
 async def test_login_code_is_not_in_the_error(fake: Fake, pocketid: PocketID) -> None:
     user = await pocketid.create_user({"username": "ann", "email": "ann@example.com"})
     fake.faults.add("drop_before", path="/api/one-time-access-token/*")
@@ -113,7 +114,7 @@ async def test_certificates_are_verified_against_the_given_authority(
     async with serving(fake, tls=context) as url:
         key = SecretText(fake.api_key)
         trusting = PocketID(http, Server(url, key, authority.pem))
-        assert (await trusting.get_current_version()).text == "2.14.0"
+        assert (await trusting.get_current_version()).text == fake.version
         for ca in (None, stranger.pem):
             with pytest.raises(Unreachable, match="not trusted"):
                 await PocketID(http, Server(url, key, ca)).get_current_version()

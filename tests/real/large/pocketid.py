@@ -125,5 +125,5 @@ def _create_template(fake, url):
     """Let the fake fill in the defaults of a client's settings."""
     body = {"id": "template", "name": "app", "callbackURLs": ["https://app.example.org/cb"], "isGroupRestricted": True}
     headers = {"X-API-Key": API_KEY, "Content-Type": "application/json"}
-    with urllib.request.urlopen(urllib.request.Request(f"{url}/api/oidc/clients", json.dumps(body).encode(), headers)):
+    with urllib.request.urlopen(urllib.request.Request(url + fake.path("clients"), json.dumps(body).encode(), headers)):
         return fake.store.clients.pop("template")
