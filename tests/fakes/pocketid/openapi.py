@@ -37,8 +37,6 @@ UNDOCUMENTED = re.compile(
 SCHEMES = {"static": "apiKey", "key": "apiKey", "client": "oauth2ClientCredentials", "session": "session"}
 UNSORTED = ("sort[column]", "id")
 """Moorage asks for the stored order with a column that is not sortable, which the server's source ignores."""
-UNSORTED = ("sort[column]", "id")
-"""Moorage asks for the stored order with a column that is not sortable, which the server's source ignores."""
 LIMITS = frozenset({"enum", "maxItems", "maxLength", "minItems", "minLength", "maximum", "minimum"})
 """Keywords about values, which come from users. A request may break them, but the fake must then refuse it."""
 
