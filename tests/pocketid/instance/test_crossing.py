@@ -28,6 +28,7 @@ async def held(env, **edit):
     return (await env.status())["heldChange"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "spec",
     [
@@ -113,6 +114,7 @@ async def test_reserved_api_cannot_be_forced(env):
     assert ("(Orders)" in change["message"], "revision" in change) == (True, False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("spec", "edit", "cause"),
     [
@@ -140,6 +142,7 @@ async def test_lost_restriction_is_held_with_the_upgrade(env):
     assert env.pod_env["SESSION_DURATION"] == "60"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_responded", [True, False])
 async def test_way_back_is_refused(env, has_responded):
     await start(env)

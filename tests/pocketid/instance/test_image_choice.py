@@ -71,6 +71,21 @@ async def test_claim_of_an_interrupted_first_start_counts_as_empty(env):
     assert await env.count_writes() == 0
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("has_workload", "reason"), [(True, "ChangeHeldBack"), (False, "ImageNotSet")])
+async def test_default_does_not_follow_an_edit_to_other_data(env, has_workload, reason):
+    env.pods_run = False
+    await start(env, None)
+    if not has_workload:
+        await env.client.delete(DEPLOYMENTS, env.key)
+
+    await env.edit(databaseUrl={"value": "postgres://db/id"})
+
+    assert (await reconciled(env))[0] == f"False/{reason}"
+    assert "revision" not in (await env.status()).get("heldChange", {})
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(("image", "outcome"), [(OLD, ("False/ChangeHeldBack", None)), (NEW, ("True/Ready", NEW))])
 async def test_retained_claim_waits_for_a_written_image(env, image, outcome):
     await start(env, image)
@@ -93,6 +108,7 @@ async def test_retained_claim_without_a_record_may_be_of_version_2(env):
     assert await reconciled(env) == ("False/ChangeHeldBack", None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("image", [OLD, "pocket-id:v2"])
 async def test_version_2_stays_without_its_image_and_status(env, image):
     await start(env, image)
@@ -123,6 +139,7 @@ async def run_as_an_earlier_release_did(env, image, image_id):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("image", "image_id", "expected"),
     [
@@ -161,6 +178,7 @@ async def test_moving_tag_does_not_replace_a_version(env):
     assert "pocket-id:latest" in (await env.ready_status())[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("image", "can_force"), [(f"pocket-id{DIGEST}", False), ("pocket-id:nightly", True)])
 async def test_other_image_without_a_version_is_held(env, image, can_force):
     await start(env, OLD)

@@ -19,9 +19,10 @@ from .edits import (
     storage_edits,
 )
 from .environment import secrets
+from .images import is_version_2
 from .storage import Storage, storage_of
 from .takeover import is_takeover, own_workload
-from .upgrades import as_it_will_run, crosses_to_version_3, hides_its_version, previous_image
+from .upgrades import as_it_will_run, crosses_to_version_3, hides_its_version, is_explicit, previous_image
 from .version_3 import DATABASE
 
 
@@ -37,6 +38,12 @@ def _held_image(state: InstanceState, deployed: WorkloadState) -> HeldChange | N
     if crosses_to_version_3(state, deployed):
         storages = filter(None, _storages(state, deployed))
         return held_crossing(as_it_will_run(state, deployed), state.inventory, storages)
+    if _moves_implicit_image_to_other_data(state, deployed):
+        message = (
+            "spec.image: the new database or volume may hold data of an unknown version, which the server could migrate"
+            " irreversibly. Set spec.image to a tag that names the version"
+        )
+        return HeldChange("UnsafeEdit", "", message, ("spec.image",))
     if not hides_its_version(state, deployed):
         return None
 
@@ -50,6 +57,18 @@ def _held_image(state: InstanceState, deployed: WorkloadState) -> HeldChange | N
     if can_force:
         message += ". Force it only if it has the major version that last used the data"
     return HeldChange("UnsafeEdit", revision_of([edit]) if can_force else "", message, (edit.path,))
+
+
+def _moves_implicit_image_to_other_data(state: InstanceState, deployed: WorkloadState) -> bool:
+    """Unlike other edits of the storage, this also concerns a server that has never responded."""
+    if is_explicit(state, deployed) or is_takeover(state, deployed):
+        return False
+
+    instance = as_it_will_run(state, deployed)
+    running, declared = _storages(state, deployed)
+    if running is None or declared is None or is_version_2(instance.spec.image):
+        return False
+    return any(storage_edits(running._replace(files=declared.files), declared, instance))
 
 
 def _held_edits(state: InstanceState, deployed: WorkloadState) -> HeldChange | None:

@@ -3,6 +3,7 @@
 Patch releases share a data format. A default image, and one that names no version, start only on empty storage.
 """
 
+from collections.abc import Mapping
 from typing import Final
 
 from moorage.core.meta import JsonObject, annotations_of
@@ -41,9 +42,17 @@ def as_it_will_run(state: InstanceState, deployed: WorkloadState) -> PocketIDIns
 
 def previous_image(state: InstanceState, deployed: WorkloadState) -> str:
     """The workload's image, or the one for which this instance has created its claim before its first start."""
-    record = annotations_of(_own_claim(state, deployed) or {"metadata": {}})
+    if running := running_image(state, deployed):
+        return running
+
+    record = _claim_record(state, deployed)
     is_first_start = record.get(LAST_INSTANCE) == state.instance.metadata.uid and not state.instance.status.version
-    return running_image(state, deployed) or (record.get(LAST_IMAGE, "") if is_first_start else "")
+    return record.get(LAST_IMAGE, "") if is_first_start and _uses_only_its_own_volume(state.instance) else ""
+
+
+def is_explicit(state: InstanceState, deployed: WorkloadState) -> bool:
+    """Whether the manifest chooses the image, instead of leaving that to a default or a moving tag."""
+    return _is_written(state) and not is_moving(deployed.image)
 
 
 def crosses_to_version_3(state: InstanceState, deployed: WorkloadState) -> bool:
@@ -58,7 +67,7 @@ def crosses_to_version_3(state: InstanceState, deployed: WorkloadState) -> bool:
 def hides_its_version(state: InstanceState, deployed: WorkloadState) -> bool:
     """Whether a written image that names no version would start on data that another image has used, or may have."""
     image = deployed.image
-    if not _is_written(state) or series_of_image(image) or is_moving(image):
+    if not is_explicit(state, deployed) or series_of_image(image):
         return False
     return image != previous_image(state, deployed) and not _storage_is_empty(state, deployed)
 
@@ -81,8 +90,7 @@ def image_is_chosen(state: InstanceState, deployed: WorkloadState) -> Outcome | 
         return Stalled("ImageNotSet", message)
 
     image = image_to_run(state, deployed)
-    is_explicit = _is_written(state) and not is_moving(deployed.image)
-    if is_explicit or _storage_is_empty(state, deployed) or _fits_the_data(state, deployed, image):
+    if is_explicit(state, deployed) or _storage_is_empty(state, deployed) or _fits_the_data(state, deployed, image):
         return None
 
     fix = "set spec.image to a tag that names the version"
@@ -180,8 +188,7 @@ def _data_series(state: InstanceState, deployed: WorkloadState) -> Series:
     reported = (_reported_version(state).number or ())[:2]
     live = own_workload(state, deployed)
     if live is None:
-        record = annotations_of(_own_claim(state, deployed) or {"metadata": {}})
-        return reported or series_of_image(record.get(LAST_IMAGE))
+        return reported or series_of_image(_claim_record(state, deployed).get(LAST_IMAGE))
 
     running = series_of_image(running_image(state, deployed))
     if is_newer(running, reported[:1]):
@@ -195,16 +202,24 @@ def _own_claim(state: InstanceState, deployed: WorkloadState) -> JsonObject | No
     return deployed.child("PersistentVolumeClaim", name_of(state.instance, DATA))
 
 
+def _claim_record(state: InstanceState, deployed: WorkloadState) -> Mapping[str, str]:
+    claim = _own_claim(state, deployed)
+    return annotations_of(claim) if claim is not None else {}
+
+
 def _storage_is_empty(state: InstanceState, deployed: WorkloadState) -> bool:
     """Whether the server has never run, and would keep everything on a volume that does not exist yet."""
-    spec = state.instance.spec
-    if state.instance.status.version or not state.server_is_gone or _own_claim(state, deployed) is not None:
-        return False
+    has_run = bool(state.instance.status.version) or not state.server_is_gone
+    return not has_run and _own_claim(state, deployed) is None and _uses_only_its_own_volume(state.instance)
+
+
+def _uses_only_its_own_volume(instance: PocketIDInstance) -> bool:
+    spec = instance.spec
     if spec.volume.existing_claim or spec.volume.storage_class == "":  # without a class, it binds an existing volume
         return False
 
-    storage = storage_in_manifest(state.instance)
-    if storage is None or not pods.desired_env(state.instance):
+    storage = storage_in_manifest(instance)
+    if storage is None or not pods.desired_env(instance):
         return False
     is_on_the_volume = storage.database == "SQLite" and not storage.files.startswith("bucket")
 
