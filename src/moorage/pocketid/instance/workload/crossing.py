@@ -5,13 +5,12 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import fields
 from typing import Final
-from urllib.parse import urlsplit
 
 from moorage.core.edits import Edit, HeldChange, revision_of
 from moorage.core.invisible import escaped
 from moorage.pocketid.instance.state import Inventory
 from moorage.pocketid.rest.claims import DELETED_BY_UPGRADE
-from moorage.pocketid.rest.models import Client, Group, User, audience, reserved_resources
+from moorage.pocketid.rest.models import Client, Group, User, audience, is_insecure_callback, reserved_resources
 from moorage.pocketid.types.instance import PocketIDInstance
 
 from . import pods, security
@@ -133,15 +132,7 @@ def _unchecked(
 
 
 def _has_insecure_callback(client: Client) -> bool:
-    for url in client.raw.get("callbackURLs") or ():
-        try:
-            parts = urlsplit(url)
-        except ValueError:
-            continue
-        host = parts.hostname or ""
-        if parts.scheme == "http" and host not in ("localhost", "127.0.0.1", "::1") and not host.endswith(".localhost"):
-            return True
-    return False
+    return any(map(is_insecure_callback, client.raw.get("callbackURLs") or ()))
 
 
 def _conflicts(pairs: Iterable[tuple[str, str]]) -> dict[str, set[str]]:
