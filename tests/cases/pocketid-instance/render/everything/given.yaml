@@ -207,7 +207,7 @@ spec:
   auditLogRetentionDays: 30
   auditLogStream:
     url: {value: https://siem.example.org}
-    key: {valueFrom: {secretKeyRef: {name: siem, key: key}}}
+    key: {valueFrom: {secretKeyRef: {name: geo, key: key}}}
     authHeader: X-Key
     format: json
   previousAppUrl: https://login.example.com
