@@ -64,7 +64,6 @@ async def test_replaced_value_is_retired_immediately_without_an_overlap(env: Har
 
 @each_mode
 async def test_replaced_value_is_retired_after_the_overlap(env: Harness, spec: dict[str, Any]) -> None:
-    env.fake.create_no_first_secret()
     await create_and_replace(env, **spec)
     assert await authenticate(env, OLD, NEW) == [True, True]
     assert [item.get("current", False) for item in (await env.status())["secrets"]] == [False, True]

@@ -60,7 +60,7 @@ def with_secrets(state: ClientState, client: Client, server_now: datetime) -> Cl
         initial_secret_pending=pending,
         regeneration_requested=regeneration.is_open(state.annotations, found.history),
         rotation=rotation_of(state, found.history, state.instance.last_rotated if state.instance else None),
-        overlap=ZERO if pending else span_of(resource.spec.client_secret_overlap),
+        overlap=ZERO if pending or state.created else span_of(resource.spec.client_secret_overlap),
     )
     return replace(state, secrets=secrets, history=found.history)
 
