@@ -135,7 +135,9 @@ class Entry:
 
     @property
     def verb(self) -> str:
-        return verb_of(self.method)
+        """The method, `UPDATE`, or `CHECK` for an empty patch that only shows whether the caller has a scope."""
+        is_empty_patch = (self.method, self.body) == ("PATCH", _hashed(b"{}"))
+        return "CHECK" if is_empty_patch and self.status in (403, 404) else verb_of(self.method)
 
     @property
     def target(self) -> str:
@@ -148,11 +150,9 @@ class Entry:
 
     @property
     def writes(self) -> bool:
-        """Whether the request may have changed state that the operator manages. An empty patch only asks for rights."""
-        if (self.method, self.body) == ("PATCH", _hashed(b"{}")) and self.status in (403, 404):
-            return False
+        """Whether the request may have changed state that the operator manages."""
         return (
-            self.method not in ("GET", "HEAD")
+            self.verb not in ("GET", "HEAD", "CHECK")
             and self.path.startswith("/api/")
             and not self.path.startswith("/api/oidc/token")
         )

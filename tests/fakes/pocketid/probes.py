@@ -87,7 +87,7 @@ async def level_at(http: aiohttp.ClientSession, url: str) -> Level:
 
 
 async def log_in(http: aiohttp.ClientSession, url: str, api_key: str, user: str) -> Browser:
-    """Log a user (by id) in with a login code."""
+    """Log a user (by id) in with a login code. A refusal raises KeyError."""
     level = await level_at(http, url)
     path = admin_path(level, f"users/{user}/one-time-access-token")
     async with http.post(url + path, headers={"X-API-Key": api_key}, json={"ttl": "60m"}) as response:
@@ -97,7 +97,8 @@ async def log_in(http: aiohttp.ClientSession, url: str, api_key: str, user: str)
     async with (
         http.post(exchange, json={"token": code}) if level >= V3 else http.post(f"{exchange}/{code}") as response
     ):
-        [cookie] = [item for name, item in response.cookies.items() if name.endswith(("access_token", "session_token"))]
+        name = "session_token" if level >= V3 else "access_token"
+        cookie = response.cookies.get(name) or response.cookies[f"__Host-{name}"]
         return Browser(http, url, cookie.value, cookie.key)
 
 

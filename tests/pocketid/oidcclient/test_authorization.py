@@ -159,7 +159,9 @@ async def test_tenant_client_recovers_from_every_crash_point(tmp_path: Path, spe
             await tenant_secret_works(env),
         )
 
-    assert await every_crash_point(fresh_harness, drive, state) >= 5
+    assert await every_crash_point(fresh_harness, drive, state) >= (
+        5 if Fake().level < (2, 17) else 4
+    )  # with its secret
 
 
 @pytest.mark.case("PIDX3")

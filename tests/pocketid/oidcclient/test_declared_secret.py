@@ -74,6 +74,7 @@ async def test_replaced_value_is_retired_after_the_overlap(env: Harness, spec: d
 
 @each_mode
 async def test_new_revisions_do_not_extend_the_overlap(env: Harness, spec: dict[str, Any]) -> None:
+    env.fake.create_no_first_secret()
     await create_and_replace(env, **spec)
     for note in "abc":
         env.advance(minutes=25)

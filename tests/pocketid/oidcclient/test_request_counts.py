@@ -56,7 +56,9 @@ async def create_references(env: Harness) -> None:
 
 def unshared_requests(env: Harness) -> list[str]:
     """Requests that are not shared by all clients of the instance."""
-    return [line for line in env.fake.journal.calls() if line not in (*LISTS, ISSUER_CHECK)]
+    return [
+        line for line in env.fake.journal.calls() if line not in (*LISTS, ISSUER_CHECK) and not line.startswith("CHECK")
+    ]
 
 
 def kubernetes_writes(env: Harness) -> Counter[tuple[str, str]]:
