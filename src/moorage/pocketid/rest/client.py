@@ -48,7 +48,9 @@ class PocketID(Clients, Apis, Groups, Users):
 
         missing = []
         for scope, collection in _WRITE_SCOPES.items():
-            call = Call("check_scope", "PATCH", f"{ADMIN}/{collection}/{uuid4()}", body={}, read_only=True)
+            path = f"{ADMIN}/{collection}"
+            shown = f"{path}/<unused ID>"  # a random ID in an error would change the status at every reconcile
+            call = Call("check_scope", "PATCH", f"{path}/{uuid4()}", body={}, read_only=True, shown=shown)
             try:
                 await self.request(call)
             except Forbidden:
