@@ -118,7 +118,8 @@ def test_terminating_sibling_causes_no_conflict() -> None:
 
 
 MEMBERS = st.dictionaries(st.sampled_from(["kty", "kid", "x", "crv"]), st.text(max_size=5), max_size=4)
-HIDDEN = st.text(st.characters(codec="ascii", categories=["L", "N"]), min_size=12)
+HIDDEN = st.text(st.characters(codec="ascii", categories=["L", "N"]), min_size=12).map("Zq9{}".format)
+"""Hypothesis also draws words from the source, which messages may contain. The prefix keeps them apart."""
 
 
 @pytest.mark.slow

@@ -1,9 +1,10 @@
 """Access that a new leader removed does not stay, although a request of the old leader restores it later."""
 
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 import pytest
+from tests.fakes.pocketid import LAST_2X
 from tests.takeovers import leader
 from tests.waiting import until
 
@@ -47,10 +48,11 @@ class Case:
     access: Callable = field(repr=False)
 
 
+DISABLED = {"disabled": True}
 CASES = {
-    "disabled user": Case("User", {}, {"locale": "de"}, "UPDATE users/*", [{"disabled": True}], enabled_users),
+    "disabled user": Case("User", DISABLED, {"disabled": False}, "UPDATE users/*", [DISABLED], enabled_users),
     "disabled and retained user": Case(
-        "User", {}, {"locale": "de"}, "UPDATE users/*", [{"disabled": True}, DELETE], enabled_users
+        "User", DISABLED, {"disabled": False}, "UPDATE users/*", [DISABLED, DELETE], enabled_users
     ),
     "demoted and retained user": Case(
         "User", {}, {"admin": True}, "UPDATE users/*", [{"admin": False}, DELETE], administrators
@@ -122,8 +124,7 @@ async def stop_with_a_held_request(env, kind, before, grant, request):
     return held
 
 
-@pytest.mark.parametrize("case", CASES.values(), ids=list(CASES))
-async def test_late_request_leaves_no_access(env, case):
+async def check_late_request(env, case):
     held = await stop_with_a_held_request(env, case.kind, case.before, case.grant, case.request)
 
     async with leader(env.client, SYSTEM.controllers) as successor:
@@ -140,6 +141,17 @@ async def test_late_request_leaves_no_access(env, case):
         await successor.pass_time(1)
         assert not case.access(env.fake.store)
         assert (await env.stored(case.kind, "it") is None) == (DELETE in case.removals)
+
+
+@pytest.mark.parametrize("case", CASES.values(), ids=list(CASES))
+async def test_late_request_leaves_no_access(env, case):
+    await check_late_request(env, case)
+
+
+@pytest.mark.pocketid(LAST_2X)
+async def test_late_replacement_does_not_enable_a_user(env):
+    """Version 2 replaces the whole user, so even an unrelated edit carries the old `disabled`."""
+    await check_late_request(env, replace(CASES["disabled user"], before={}, grant={"locale": "de"}))
 
 
 async def test_first_grant_is_revoked_although_no_leader_saw_it_succeed(env):
