@@ -233,6 +233,7 @@ def test_settings_of_version_3_are_exported_without_the_built_in_api(tmp_path: P
         settings = {**store.clients["kana"].settings, "deviceCodeEnabled": False, "tokenSigningAlg": "ES256"}
         store.clients[id] = type(store.clients["kana"])(id, {**settings, "isGroupRestricted": True})
         server.fake.grant_built_in_api(id, ["users:read"])
+        store.clients["kanji"].settings["disabled"] = True
         for provider in store.providers.values():
             provider.disabled = True
 
@@ -242,5 +243,6 @@ def test_settings_of_version_3_are_exported_without_the_built_in_api(tmp_path: P
     by_id = {spec["clientID"]: spec for spec in specs_by_name(items, "PocketIDOIDCClient").values()}
     assert (by_id[id]["deviceCodeEnabled"], by_id[id]["tokenSigningAlg"]) == (False, "ES256")
     assert "apiAccess" not in by_id[id]
+    assert "kanji" not in by_id
     assert by_id["wiki"]["scim"]["disabled"] is True
     assert list(specs_by_name(items, "PocketIDAPI")) == ["orders-api"]

@@ -114,7 +114,7 @@ async def _prepare(client):
         (("unknown", (2, 19)), ("unknown", (3, 6))),
     ],
 )
-async def test_upgrade_keeps_secrets_and_applies_waiting_removals(tmp_path, before, after):
+async def test_upgrade_keeps_secrets_and_applies_waiting_removals(tmp_path, monkeypatch, before, after):
     async with operator(tmp_path, Fake(before[0], level=before[1])) as env:
         await env.connect(KEY_REF, env.fake.api_key)
         await env.declare_all()
@@ -126,7 +126,12 @@ async def test_upgrade_keeps_secrets_and_applies_waiting_removals(tmp_path, befo
         await env.client.patch(KINDS["User"].resource, Key(NAMESPACE, "ada"), {"spec": {"disabled": True}})
         await env.client.delete(KINDS["OIDCClient"].resource, Key(NAMESPACE, "old"))
 
-        await env.resync("User", "UserGroup", "API", "OIDCClient")  # the instance has not noticed yet
+        enqueued = []
+        monkeypatch.setattr(env.ctx, "enqueue", lambda kind, key: enqueued.append(key.name))
+        await env.resync("User")
+        assert "main" in enqueued, "the instance should read the version at once"
+
+        await env.resync("UserGroup", "API", "OIDCClient")  # before it has done so
         assert env.changes() == []
         assert await env.stored("old") is not None
 
@@ -176,12 +181,16 @@ async def test_refused_client_credentials_are_named_without_the_secret(tmp_path,
         assert SECRET not in env.events[-1].message
 
 
-async def test_read_only_client_is_ready_once_it_may_write(tmp_path):
+@pytest.mark.parametrize(
+    ("scopes", "failing"), [(["clients:read"], "main"), (["clients:read", "clients:write"], "staff")]
+)
+async def test_client_uses_the_scopes_that_it_gains(tmp_path, scopes, failing):
     async with operator(tmp_path, Fake(LATEST)) as env:
-        env.fake.place_admin_client("moorage", SECRET, ["clients:read"])
+        env.fake.place_admin_client("moorage", SECRET, scopes)
         await env.connect(CLIENT_REF, SECRET)
+        await env.declare("UserGroup", "staff", {})
         await env.resync()
-        assert await env.not_ready() == {"main": "NotAdministrator"}
+        assert failing in await env.not_ready()
 
         env.fake.grant_built_in_api("moorage", ADMIN_SCOPES)
         await env.resync()

@@ -8,6 +8,8 @@ Status = Literal["True", "False", "Unknown"]
 
 NOT_OBSERVED: Final = -1
 """The default of `status.observedGeneration`, which a resource has until its first reconcile."""
+DELETION_BLOCKED: Final = "DeletionBlocked"
+"""The reason of a resource that stays Ready while its deletion waits for another resource."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -203,6 +203,7 @@ def _admit(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResul
                 Finding.at(item, "error", path, "Unfilled", f"{path}: is still the placeholder {text}")
                 for path, text in unfilled(item.object)
             ]
+            findings += [Finding.at(item, "error", *found) for found in gitops.null_limits(item.object)]
             findings += [Finding.at(item, "warning", *found) for found in gitops.suspect_values(item.object)]
         elif meant := _misspelt_data_kind(item.object):
             findings.append(

@@ -93,7 +93,7 @@ def state_of(obj: JsonObject) -> State:
     if obj["metadata"].get("deletionTimestamp"):
         reason = "Deleting"
         message = "the deletion has not been reconciled yet"
-        if ready and not ready.is_true:
+        if ready and (not ready.is_true or ready.reason == conditions.DELETION_BLOCKED):
             message = ready.message
     elif cause is None:
         reason = "NotReconciled"

@@ -20,6 +20,9 @@ TOKEN: Final = "token"  # noqa: S105 - name of a data key
 
 
 def client_draft(client: Client, name: str, inventory: Inventory, refs: Refs) -> Draft | Undeclarable:
+    if client.raw.get("disabled"):
+        return Undeclarable("it is disabled, which a manifest cannot express; enable or delete it first")
+
     grants = [item for item in inventory.grants.get(client.id, ()) if item.access.grants_anything]
     lost = sorted(item.api.resource for item in grants if (API.kind, item.api.id) not in refs)
     if lost:

@@ -127,6 +127,9 @@ async def _issuer_warning(ctx: ReconcileContext, obj: JsonObject) -> str:
 
 
 async def _probe(client: PocketID, cache: ServerCache, instance: JsonObject, now: datetime) -> ProbeResult:
+    if client.drop_refused_token():
+        cache.scopes_checked.pop(client.reader, None)
+
     try:
         version = await client.get_current_version()
         if not version.is_supported:
@@ -150,7 +153,7 @@ async def _check_admin_access(
         with suppress(TooLarge, ListTooLarge, ListChanged):  # access was granted, and the clients report these
             await cache.clients.get(client.reader, client.outline_oidc_clients, now, settings().resync)
     except Forbidden as error:
-        return _not_administrator(client, instance, f"list clients ({error})")
+        return _not_administrator(instance, f"list clients ({error})")
     except InvalidResponse as error:
         remedy = "if a proxy blocks the admin API, set spec.external.apiUrl to an address that reaches it"
         return ProbeFailure(FailureKind.REFUSED, f"{error}; {remedy}")
@@ -158,22 +161,19 @@ async def _check_admin_access(
     if instance["spec"].get("external") is None:
         return None  # a deployed server's static key has every scope
     if CLIENTS_WRITE in await _missing_scopes(client, cache, now):
-        return _not_administrator(client, instance, f"change clients, because it lacks the scope {CLIENTS_WRITE}")
+        return _not_administrator(instance, f"change clients, because it lacks the scope {CLIENTS_WRITE}")
     return None
 
 
 async def _missing_scopes(client: PocketID, cache: ServerCache, now: datetime) -> tuple[str, ...]:
     missing, checked_at = cache.scopes_checked.get(client.reader, ((), None))
     if checked_at is None or now >= checked_at + _CHECK_TTL or CLIENTS_WRITE in missing:
-        if missing:
-            client.forget_token()
         missing = await client.missing_write_scopes()
         cache.scopes_checked[client.reader] = missing, now
     return missing
 
 
-def _not_administrator(client: PocketID, instance: JsonObject, action: str) -> ProbeFailure:
-    client.forget_token()  # the next attempt should see the scopes that are granted meanwhile
+def _not_administrator(instance: JsonObject, action: str) -> ProbeFailure:
     secret, name = key_source(instance)
     message = (
         f'the credential in Secret {secret}, key "{name}", is valid but cannot {action}; use an administrator\'s API'

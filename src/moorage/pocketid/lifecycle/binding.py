@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Waiting
@@ -139,6 +140,9 @@ def _connected(
 ) -> InstanceBinding:
     info = instance_info(obj)
     client = build_client(ctx, obj)
+    if isinstance(client, PocketID):
+        client.on_unknown_route = partial(ctx.enqueue, INSTANCE.resource, info.key)  # to read the version again
+
     # A terminating instance still serves deletions.
     closed = info.terminating and not deleting
     return InstanceBinding(

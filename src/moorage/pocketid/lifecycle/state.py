@@ -23,7 +23,7 @@ REFUSED_POLL: Final = 300.0
 BLOCKED_POLL: Final = 5.0
 """Seconds between checks while another resource blocks progress."""
 
-BLOCKED: Final = "DeletionBlocked"
+BLOCKED: Final = conditions.DELETION_BLOCKED
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,7 +2,7 @@
 
 import asyncio
 import os
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from http import HTTPStatus
@@ -31,10 +31,12 @@ class SharedState:
     Args:
         probed: the dialect of a server whose version cannot be parsed.
         tokens: access tokens, by the digest of their client's credentials.
+        refused: the digests whose token has lacked a scope.
     """
 
     probed: Dialect | None = None
     tokens: dict[str, SecretText] = field(default_factory=dict)
+    refused: set[str] = field(default_factory=set)
     token_lock: asyncio.Lock = field(default_factory=asyncio.Lock)
 
 
@@ -57,6 +59,8 @@ class Caller(Transport):
         self._shared = shared or SharedState()
         self._version = server.version
         self._accepted = False
+        self.on_unknown_route: Callable[[], None] = lambda: None
+        """Called when the server lacks a route of the admin API, as after an upgrade that `server.version` predates."""
 
     @property
     def client_id(self) -> str | None:
@@ -97,9 +101,18 @@ class Caller(Transport):
 
     async def request(self, call: Call) -> RestResponse:
         """Send a request and return the whole response. Raises PocketIDError."""
-        if call.path.startswith(ADMIN) and (dialect := await self._dialect()) is not V3:
+        if not call.path.startswith(ADMIN):
+            return await self._authenticated(call)
+
+        dialect = await self._dialect()
+        if dialect is not V3:
             call = replace(call, path=dialect.path(call.path), body=dialect.body(call.path, call.body))
-        return await self._authenticated(call)
+
+        try:
+            return await self._authenticated(call)
+        except NoSuchRoute:
+            self.on_unknown_route()
+            raise
 
     async def _update(self, operation: str, path: str, stored: Mapping[str, Any], changes: Mapping[str, Any]) -> Any:
         """Change some members of an object. `stored` has the others, for a server that replaces the whole object."""
@@ -161,15 +174,23 @@ class Caller(Transport):
             return await self._attempt(call, Authorization.bearer(token))
         except Unauthorized:
             return await self._attempt(call, Authorization.bearer(await self._token(client, rejected=token)))
+        except Forbidden:
+            self._shared.refused.add(self.reader)
+            raise
 
-    def forget_token(self) -> None:
-        """Get a new token for the next request. A token keeps the scopes that its client had when it was issued."""
+    def drop_refused_token(self) -> bool:
+        """Drop a token that has lacked a scope, and return whether there was one. Its client may have it by now."""
+        if self.reader not in self._shared.refused:
+            return False
+
+        self._shared.refused.remove(self.reader)
         self._shared.tokens.pop(self.reader, None)
+        return True
 
     async def _token(self, client: ClientCredentials, rejected: SecretText | None = None) -> SecretText:
         tokens = self._shared.tokens
         if rejected is not None and tokens.get(self.reader) is rejected:
-            self.forget_token()
+            del tokens[self.reader]
 
         if self.reader not in tokens:
             async with self._shared.token_lock:

@@ -15,6 +15,8 @@ NO_RESOURCE: Final = "not a Kubernetes resource"
 KUSTOMIZATIONS: Final = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 _FLUX_GROUP: Final = "kustomize.toolkit.fluxcd.io"
 _PLACEHOLDER: Final = re.compile(r"(?<!\$)\$\{[A-Za-z_]\w*(?:[:=#%/^,-][^{}]{0,200})?\}")
+_LIMITING_LISTS: Final = ("allowedUserGroups", "maxRoles")
+"""Lists without which a new resource has no limit."""
 _PROSE: Final = ("description", "spec.name", "displayName", "friendlyName", "firstName", "lastName", ".value")
 _MAPS: Final = ("data", "stringData", "binaryData", "labels", "annotations")
 
@@ -121,6 +123,15 @@ def is_encrypted(obj: JsonObject) -> bool:
     """Whether SOPS encrypted the object. Kustomize can drop the `sops` block, so a Secret's values count too."""
     maps = [obj[name] for name in ("data", "stringData") if isinstance(obj.get(name), dict)]
     return isinstance(obj.get("sops"), dict) or any(is_ciphertext(value) for data in maps for value in data.values())
+
+
+def null_limits(obj: JsonObject) -> Iterator[tuple[str, str, str]]:
+    """Yield the path, rule and message for each list that looks like a limit but is none, as after a comment."""
+    spec = obj.get("spec")
+    for name in _LIMITING_LISTS:
+        if isinstance(spec, dict) and spec.get(name, ()) is None:
+            why = "YAML reads no value here, which sets no limit; write a list, or remove the line"
+            yield f"spec.{name}", "NullValue", f"spec.{name}: {why}"
 
 
 def suspect_values(obj: JsonObject) -> Iterator[tuple[str, str, str]]:

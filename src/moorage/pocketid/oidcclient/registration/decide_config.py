@@ -141,7 +141,7 @@ def report_disabled_client(state: ClientState) -> Decision:
     """No field enables a client, so that an emergency stop on the admin page holds."""
     if state.found is None or not state.found.raw.get("disabled"):
         return None
-    message = "the client is disabled in Pocket-ID, so nobody can log in. Enable it there, or delete this resource"
+    message = "the client is disabled in Pocket-ID, so nobody can log in. To use it, enable it there"
     return Waiting(RESTRICTION_KEPT, message, after=state.settings.resync)
 
 
