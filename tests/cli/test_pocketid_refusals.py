@@ -115,7 +115,7 @@ def test_missing_or_ambiguous_instance_is_explained(moorage: Run, served: Embedd
         2, "error: PocketIDInstance two: does not exist in any namespace\nThere are: default/one",
     )  # fmt: skip
     code, line = exit_code_and_error(moorage, "export", *where)
-    assert (code, line.startswith("error: PocketIDInstance default/one: Secret default/key has no API key")) == (
+    assert (code, line.startswith("error: PocketIDInstance default/one: Secret default/key with the API key")) == (
         3,
         True,
     )
