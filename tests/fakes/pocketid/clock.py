@@ -33,7 +33,7 @@ class Clock:
         """Format a timestamp for a newly created row."""
         seconds, rest = divmod(moment, SECOND)
         local = datetime.fromtimestamp(seconds, UTC).astimezone(self.zone)
-        fraction = f".{rest:09}".rstrip("0")
+        fraction = f".{rest:09}".rstrip("0").rstrip(".")
         offset = local.strftime("%z")
         return (
             local.strftime("%Y-%m-%dT%H:%M:%S")

@@ -74,7 +74,6 @@ async def test_replaced_value_is_retired_after_the_overlap(env: Harness, spec: d
 
 @each_mode
 async def test_new_revisions_do_not_extend_the_overlap(env: Harness, spec: dict[str, Any]) -> None:
-    env.fake.create_no_first_secret()
     await create_and_replace(env, **spec)
     for note in "abc":
         env.advance(minutes=25)
@@ -109,7 +108,6 @@ async def test_new_revisions_do_not_shorten_the_overlap(env: Harness, spec: dict
 @each_mode
 async def test_repeated_pushes_by_one_process_do_not_accumulate(env: Harness, spec: dict[str, Any]) -> None:
     """The first push is kept, because the overlap of the replaced value starts with it."""
-    env.fake.create_no_first_secret()
     await env.set_secret("source", value=OLD)
     await env.create(clientSecretRef=REF, clientSecretOverlap="24h", **spec)
     async with env.context() as ctx:

@@ -44,7 +44,6 @@ async def test_truncated_or_edited_stored_value_is_replaced(env: Harness, edit: 
 
 
 async def test_replaced_declared_secret_with_the_same_prefix_is_retired(env: Harness) -> None:
-    env.fake.create_no_first_secret()
     old, new = "prod-secret-value-0004", "prod-secret-value-0005"
     await env.set_secret("source", value=old)
     ref = {"name": "source", "key": "value"}
