@@ -108,12 +108,12 @@ def _work(url: str, count: int) -> dict[str, int]:
     """Count the operator's work. One probe or one list serves all `count` clients."""
     requests = journal(url)
     return {
-        "client": requests["POST", "/api/oidc/clients"],
+        "client": requests["POST", "clients"],
         "client secret": sum(
             requests[method, route] for method, route in requests if method == "POST" and route.endswith("/secrets")
         ),
-        "instance probe": count if requests["GET", "/api/version/current"] else 0,
-        "name lookup": count if requests["GET", "/api/oidc/clients"] else 0,
+        "instance probe": count if requests["GET", "version/current"] else 0,
+        "name lookup": count if requests["GET", "clients"] else 0,
     }
 
 

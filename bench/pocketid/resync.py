@@ -46,11 +46,7 @@ def steady(plan: Plan, count: int) -> list[Row]:
 
     pages = -(-count // PAGE_SIZE)
     per_client = (
-        sum(
-            calls
-            for (method, path), calls in initial_requests.items()
-            if path != "/api/oidc/clients" or method == "POST"
-        )
+        sum(calls for (method, path), calls in initial_requests.items() if path != "clients" or method == "POST")
         / count
     )
     request_count = sum(steady_requests.values())
