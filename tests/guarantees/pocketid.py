@@ -102,7 +102,7 @@ class Client(OnServer):
         *broken("scim.tokenSecretRef.name"),
         *broken("clientSecretRef.name"),
     )
-    exempt = {Guarantee.DATA: DECLARED_IN_FULL}
+    exempt = {Guarantee.DATA: DECLARED_IN_FULL, "claimMappingPolicyRef": "admission refuses it"}
     edits = {
         "callbackUrls.1": None,
         "federatedIdentities.1": None,
@@ -266,7 +266,10 @@ class ExternalInstance(OnServer):
     kind = instance.KIND
     name = "main"
     faults = (*broken("external.apiKeySecretRef.name"), Outage("server_down"))
-    exempt = {Guarantee.REMOVAL: "the other kinds' controllers read the allowed namespaces from its spec"}
+    exempt = {
+        Guarantee.REMOVAL: "the other kinds' controllers read the allowed namespaces from its spec",
+        "external.clientCredentials.*": "resolved like apiKeySecretRef",
+    }
     edits = {"external.apiKeySecretRef.key": "second"}
 
     async def populate(self):
@@ -298,6 +301,7 @@ class DeployedInstance(Subject):
         "*.valueFrom": "resolved like smtp.password.valueFrom",
         "tls.secretRef": "resolved like smtp.password.valueFrom",
         "persistence.existingClaim": "every change of storage is held back: see test_holds.py",
+        "persistence.cache.existingClaim": "it holds no data, and the kubelet resolves it",
         "route.parentRefs": "the Gateway's controller resolves it",
     }
     edits = {"userManagement.allowUserSignups": "disabled"}

@@ -166,8 +166,9 @@ async def _check_admin_access(
 
 
 async def _missing_scopes(client: PocketID, cache: ServerCache, now: datetime) -> tuple[str, ...]:
+    """Check a credential once, and again only while it lacks a scope. One that it loses later fails the next write."""
     missing, checked_at = cache.scopes_checked.get(client.reader, ((), None))
-    if checked_at is None or now >= checked_at + _CHECK_TTL or CLIENTS_WRITE in missing:
+    if checked_at is None or CLIENTS_WRITE in missing or (missing and now >= checked_at + _CHECK_TTL):
         missing = await client.missing_write_scopes()
         cache.scopes_checked[client.reader] = missing, now
     return missing
