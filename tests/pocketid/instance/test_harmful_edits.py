@@ -55,7 +55,7 @@ async def test_a_privileged_container_may_escalate(env):
 
 
 async def test_a_distroless_server_without_a_user_id_keeps_the_images_user(env):
-    await env.create(image=IMAGE.removesuffix("-distroless") + "-distroless", podSecurityContext={"fsGroup": 2000})
+    await env.create(image="pocket-id:v2.19.3-distroless", podSecurityContext={"fsGroup": 2000})
     await env.drive()
     earlier = {"securityContext": dict.fromkeys(POD) | {"fsGroup": 2000}}
     await env.client.patch(DEPLOYMENTS, env.key, {"spec": {"template": {"spec": earlier}}})

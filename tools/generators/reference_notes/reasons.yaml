@@ -199,7 +199,6 @@ Progress and events of Pocket-ID and delegation:
   UserCreated, UserUpdated, UserDeleted, GroupCreated, GroupUpdated, GroupDeleted, APICreated, APIUpdated, APIDeleted: Moorage made this change in Pocket-ID.
   ClientCreated, ClientUpdated, ClientDeleted: Moorage made this change to the client in Pocket-ID or in the delegation service.
   UserAdopted, GroupAdopted, APIAdopted, ClientAdopted: The object already existed on the server, and this resource now manages it.
-  ReservedResource: Pocket-ID 3 [reserves this audience](pocketid.md#reserved-names), and may not start while an API has it. Choose another `resource`.
   KeyWithoutScopes: An API key may have all of its user's rights. [Declare its scopes](pocketid.md#a-users-api-keys).
   APIKeyDeleted: Moorage has deleted one of the user's API keys.
   Retained: The resource was deleted, and its object stays in Pocket-ID.
