@@ -145,7 +145,7 @@ class Harness(BaseHarness):
         self.encrypted_with = self.encrypted_with or self._pod_env["ENCRYPTION_KEY"]
         assert self._pod_env["ENCRYPTION_KEY"] == self.encrypted_with, "the server could not read its data"
         self.fake.api_key = self._pod_env["STATIC_API_KEY"]
-        if found := re.search(r":v?(\d+\.\d+\.\d+)$", container["image"]):
+        if found := re.search(r":v?(\d+\.\d+\.\d+)(-distroless)?$", container["image"]):
             self.fake.upgrade(found[1])
 
     async def _value(self, item: JsonObject) -> str:
