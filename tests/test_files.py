@@ -8,8 +8,8 @@ from unittest.mock import Mock
 
 import pytest
 
-from moorage.files import write_atomic
 from moorage.node.pods.shim import write_json
+from moorage.process.files import write_atomic
 
 
 @pytest.mark.parametrize(

@@ -25,7 +25,7 @@ from bench.harness.servers import embedded_server
 from bench.harness.table import Row
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone import SYSTEM
-from moorage.keystone.backend.render import Projected, RenderInputs, project
+from moorage.keystone.backend_settings.render import Projected, RenderInputs, project
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.client import Client

@@ -34,7 +34,7 @@ from bench.harness import subprocesses
 from bench.harness.machine import cpu_seconds
 from bench.harness.plan import Plan
 from bench.harness.table import Row, paired, spread
-from moorage.keystone.service.federation.proxy import SOCKET
+from moorage.keystone.delivery.apache.proxy import SOCKET
 from moorage.render import apache
 
 CONCURRENCY = 8

@@ -14,7 +14,7 @@ from moorage.cinder.scripts.commands import install_filter
 from moorage.cinder.workload.baseline import baseline_of
 from moorage.node.images.recipe import load
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, NETWORK_POLICY
-from moorage.openstack.workloads import allowed_ports
+from moorage.openstack.workloads.manifests import allowed_ports
 from moorage.render.ini import read_ini
 
 ROOT = Path(__file__).parents[2]

@@ -8,8 +8,8 @@ from moorage.cinder.backend.edits import lost_limits
 from moorage.cinder.types.backend import KIND
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.secret_data import secret_data
+from moorage.openstack.config.option_types import OptionTypes
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, SECRET
-from moorage.openstack.option_types import OptionTypes
 
 
 @pytest.fixture

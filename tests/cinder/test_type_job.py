@@ -7,8 +7,8 @@ from tests.cinder.harness import BACKEND, CINDER, deployed, example, with_storag
 
 from moorage.cinder.workload import health
 from moorage.cinder.workload.diagnosis import Diagnosis
-from moorage.openstack.jobs import input_hash
 from moorage.openstack.kinds import DEPLOYMENT, JOB, POD, SECRET
+from moorage.openstack.workloads.jobs import input_hash
 
 pytestmark = pytest.mark.slow
 NVME = {"name": "nvme", "private": True}

@@ -15,7 +15,7 @@ from moorage.keystone import SYSTEM
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
-from moorage.openstack.database import volume_claim
+from moorage.openstack.database.connection import volume_claim
 
 pytestmark = pytest.mark.slow
 

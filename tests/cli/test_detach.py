@@ -24,9 +24,9 @@ from moorage.core.meta import Key
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import PODS
-from moorage.linux import pidfd_open, pidfd_send_signal
 from moorage.node.pods.container import alive, read_running
 from moorage.node.pods.orphans import live_runs
+from moorage.process.linux import pidfd_open, pidfd_send_signal
 
 pytestmark = pytest.mark.slow
 

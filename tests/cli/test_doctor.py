@@ -88,7 +88,7 @@ def test_up_warns_and_still_serves(bare, tmp_path):
 
 
 def test_a_kernel_without_pidfd_is_reported(tmp_path, monkeypatch):
-    monkeypatch.setattr("moorage.linux.pidfd_open", Mock(side_effect=OSError(errno.ENOSYS, "missing")))
+    monkeypatch.setattr("moorage.process.linux.pidfd_open", Mock(side_effect=OSError(errno.ENOSYS, "missing")))
     missing = prerequisites.describe_missing(prerequisites.check_machine(tmp_path))
     assert "system calls: pods need memfd_create, pidfd_open" in missing
 

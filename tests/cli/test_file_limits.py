@@ -16,8 +16,8 @@ from moorage.delegation.admin.check_token import SvidFiles, check_token
 from moorage.delegation.config import read_secret
 from moorage.delegation.store.archive import read_archive
 from moorage.delegation.store.etcd import _tls_context
-from moorage.files import LARGE_FILE, SMALL_FILE, FileTooLarge, read_limited
 from moorage.node.images.recipe import load
+from moorage.process.files import LARGE_FILE, SMALL_FILE, FileTooLarge, read_limited
 from moorage_auth.osc.files import read_file
 from moorage_auth.osc.keys import public_keys
 

@@ -10,7 +10,7 @@ from moorage.app.export.current.read import read_deployment
 from moorage.app.keystone.import_backends import ImportOptions, import_files
 from moorage.core.errors import InputError
 from moorage.core.unfilled import unfilled
-from moorage.keystone.backend.settings.mappings.simulation import try_rules
+from moorage.keystone.backend_settings.mappings.simulation import try_rules
 from moorage.keystone.importing.federation import Provider
 
 PASSWORD = "hunter2-xyzzy"

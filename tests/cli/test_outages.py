@@ -12,7 +12,7 @@ import pytest
 from keystoneauth1 import exceptions
 from tests.cli.runner import run_moorage
 
-from moorage.openstack.cloud_errors import translate
+from moorage.openstack.clouds.cloud_errors import translate
 
 pytestmark = pytest.mark.integration
 RAW = re.compile(r"<html|[a-z]Error[(:]|Errno|Pool|\('|_[A-Z]+_|call failed|Disconnected")

@@ -7,9 +7,9 @@ from types import SimpleNamespace
 import click
 import pytest
 
-from moorage import batch, progress
-from moorage.bulk import bulk
 from moorage.cli.options import Output
+from moorage.console import batch, progress
+from moorage.console.bulk import bulk
 from moorage.core.errors import ExternalError, TransportError
 from moorage_auth.osc.progress import counted
 

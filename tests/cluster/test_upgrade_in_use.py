@@ -13,7 +13,7 @@ from tests.docs.commands import KUBERNETES, commands
 
 from moorage.apiserver.patch import merge_patch
 from moorage.demo.servers.ceph import ceph
-from moorage.keystone.backend.settings.ldap.disabled_accounts import EVERYONE_ENABLED
+from moorage.keystone.backend_settings.ldap.disabled_accounts import EVERYONE_ENABLED
 
 RELEASE = COMMITS["0.8.0"]
 NAMESPACE = "openstack"

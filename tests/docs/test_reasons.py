@@ -11,7 +11,7 @@ from tools.generators.reference_reasons import NOTES, declared_reasons, index
 
 from moorage.core.health import CHECKS_PASS, NOT_CHECKED
 from moorage.core.pause import PAUSED
-from moorage.keystone.backend.settings import causes
+from moorage.keystone.backend_settings import causes
 from moorage.runtime.late_requests import AWAITING_LATE_REQUESTS
 from moorage.runtime.reconciler import OUTDATED, UNPARSEABLE
 from moorage.runtime.status import NOT_WORKING

@@ -9,13 +9,13 @@ from tests.keystone.service import given
 from tests.real import keystone as real
 from tests.real.login import DEFAULT_DOMAIN, login_body
 
+from moorage.keystone.delivery.apache.httpd import httpd_conf
 from moorage.keystone.service.config.conf import ConfigInputs, sections
-from moorage.keystone.service.federation.httpd import httpd_conf
 from moorage.keystone.service.federation.pods import BASE
 from moorage.keystone.types.service import PROFILE
-from moorage.openstack import uwsgi
-from moorage.openstack.listening import listening
 from moorage.openstack.types import Deployment, Uwsgi
+from moorage.openstack.workloads import uwsgi
+from moorage.openstack.workloads.listening import listening
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(180)]
 LOGIN = login_body("admin", real.PASSWORD, DEFAULT_DOMAIN)

@@ -22,7 +22,7 @@ from moorage.keystone.types.service import KIND
 from moorage.kube.resources import DEPLOYMENTS, JOBS
 from moorage.openstack.identity.client import Tokens
 from moorage.openstack.identity.tokens import RECHECK
-from moorage.openstack.public_endpoint import public_endpoint_probe
+from moorage.openstack.workloads.public_endpoint import public_endpoint_probe
 
 pytestmark = pytest.mark.slow
 
@@ -272,7 +272,7 @@ async def test_locked_administrator_fails_while_the_token_is_valid(tmp_path, pro
     ahead = timedelta()
     tokens = Tokens(lambda: datetime.now(UTC) + ahead)
     monkeypatch.setattr("moorage.keystone.service.observe.Tokens", lambda _now: tokens)
-    monkeypatch.setattr("moorage.keystone.backend.clients.keystone.external.tokens_of", lambda _ctx: tokens)
+    monkeypatch.setattr("moorage.keystone.connection.external.tokens_of", lambda _ctx: tokens)
     monkeypatch.setattr(checks, "_progress", lambda _deployment: {"lastUpdateTime": "2020-01-01T00:00:00Z"})
 
     async with open_cloud(tmp_path, is_external=is_external) as env:

@@ -3,8 +3,8 @@
 import pytest
 from tests.keystone.offboarding.small_cloud import CLOSED, DOMAIN, LAB, SERVICES, SYSTEM, Api, id_of, user, why_refused
 
-from moorage.keystone.backend.reconcile.role_state import Entry
-from moorage.keystone.backend.reconcile.roles.protection import protected_of
+from moorage.keystone.roles.last_administrator import protected_of
+from moorage.keystone.roles.state import Entry
 from moorage.keystone.types.backend import AppliedGrant
 from moorage.openstack.identity.access import Access, Grant, Scope
 from moorage.openstack.identity.directory import Directory

@@ -8,9 +8,9 @@ from unittest.mock import Mock
 import pytest
 from tests.node.support import FOREVER, container_status
 
-from moorage import linux
 from moorage.kube.resources import PODS
 from moorage.node.pods.container import read_running
+from moorage.process import linux
 
 from .conftest import is_ready, pod
 

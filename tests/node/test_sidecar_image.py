@@ -18,18 +18,19 @@ from tests.waiting import until
 import moorage
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.addresses import PORT
+from moorage.keystone.delivery.apache.httpd import httpd_conf
+from moorage.keystone.delivery.apache.projection import CONFIG_VOLUME, METADATA_VOLUME, Mount
+from moorage.keystone.delivery.apache.proxy import SOCKET
 from moorage.keystone.service.federation import draining
-from moorage.keystone.service.federation.httpd import httpd_conf
 from moorage.keystone.service.federation.pods import PORT as SIDECAR
 from moorage.keystone.service.federation.pods import Sidecar, federated
-from moorage.keystone.service.federation.projection import CONFIG_VOLUME, METADATA_VOLUME, Mount
-from moorage.keystone.service.federation.proxy import SOCKET
 from moorage.keystone.service.pods import manifests
 from moorage.keystone.service.pods import templates as pods
 from moorage.keystone.types.service import PROFILE
 from moorage.kube.resources import DEPLOYMENTS, EVENTS, PODS, SECRETS, SERVICES
 from moorage.node.images.store import Recipe
-from moorage.openstack import uwsgi, workloads
+from moorage.openstack.workloads import manifests as workloads
+from moorage.openstack.workloads import uwsgi
 
 from .conftest import QUICK, Machine, api_server
 

@@ -8,7 +8,7 @@ from tests.keystone.service import given
 from moorage.app.systems import ADMISSIONS
 from moorage.cinder import offline as cinder
 from moorage.keystone import offline as keystone
-from moorage.openstack.placement import REQUIRED
+from moorage.openstack.workloads.placement import REQUIRED
 from moorage.runtime.manifests.offline import lint
 
 TERM = {"labelSelector": {"matchLabels": {"app": "x"}}, "topologyKey": "zone"}

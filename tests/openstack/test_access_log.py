@@ -9,10 +9,10 @@ import pytest
 from tests.waiting import until
 
 from moorage.cinder.types.service import PROFILE as CINDER
-from moorage.keystone.service.federation.proxy import HEALTH_CHECK_PATH
+from moorage.keystone.delivery.apache.proxy import HEALTH_CHECK_PATH
 from moorage.keystone.types.service import PROFILE as KEYSTONE
-from moorage.openstack import uwsgi
 from moorage.openstack.types import Deployment, Uwsgi
+from moorage.openstack.workloads import uwsgi
 
 WRITE_CHECK_PATH = f"{KEYSTONE.write_check_path}0a1b"
 LONG_RECORD = 50_000

@@ -5,7 +5,7 @@ from tests.keystone.service import given
 
 from moorage.core.meta import Key, owner_reference
 from moorage.core.secret import SecretText
-from moorage.openstack.sql_account import choose_account, own_name
+from moorage.openstack.database.sql_account import choose_account, own_name
 
 MANAGED = {"clusterRef": {"name": "db"}, "database": "data", "secretRef": {"name": "keystone-db"}}
 INSTANCE = given.keystone({"database": MANAGED}).instance

@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorage.openstack.catalog import Endpoint, build_catalog, in_use, types_with_disabled_region
+from moorage.openstack.identity.catalog import Endpoint, build_catalog, in_use, types_with_disabled_region
 
 OLD = "http://old.test"
 NEW = "http://new.test"

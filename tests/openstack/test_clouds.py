@@ -10,7 +10,7 @@ from tests.keystone.audit import running
 from tests.real.glance import OpenStackClient
 
 from moorage.core.errors import InputError
-from moorage.openstack.clouds import open_cloud
+from moorage.openstack.clouds.credentials import open_cloud
 
 pytestmark = pytest.mark.filterwarnings("ignore:Support for InfluxDB")  # openstacksdk warns even if it is unused
 

@@ -10,7 +10,7 @@ from moorage.cinder.service.config import conf as cinder_conf
 from moorage.cinder.types import service as cinder_types
 from moorage.keystone.service.config import conf as keystone_conf
 from moorage.keystone.types import service as keystone_types
-from moorage.openstack.database_sessions import RECYCLE_SECONDS, init_command
+from moorage.openstack.database.sessions import RECYCLE_SECONDS, init_command
 from moorage.render.ini import read_ini
 
 MYSQL = {"host": "db", "database": "keystone", "secretRef": {"name": "db"}}

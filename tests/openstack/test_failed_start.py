@@ -6,8 +6,8 @@ import subprocess
 import pytest
 
 from moorage.cinder.types.service import PROFILE
-from moorage.openstack import uwsgi
 from moorage.openstack.types import Deployment, Uwsgi
+from moorage.openstack.workloads import uwsgi
 from moorage.runtime.failures.log_lines import relevant_line
 
 KUBELET_TAIL = 2048

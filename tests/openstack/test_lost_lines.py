@@ -3,8 +3,8 @@
 import pytest
 
 from moorage.core.edits import FORCE_ROLLOUT
-from moorage.openstack.lost_lines import Lines, lost_lines
-from moorage.openstack.oslo import POLICY_FILE, policy_file, policy_rules, shadowing_files
+from moorage.openstack.config.lost_lines import Lines, lost_lines
+from moorage.openstack.config.oslo import POLICY_FILE, policy_file, policy_rules, shadowing_files
 from moorage.openstack.types import PolicyOverrides
 
 DELETE = "volume:delete"

@@ -8,7 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from oslo_config import types
 
-from moorage.openstack.option_types import OptionType, OptionTypes
+from moorage.openstack.config.option_types import OptionType, OptionTypes
 from moorage.render.ini import read_ini, render_ini
 
 KEYSTONE, CINDER = "moorage.keystone.service", "moorage.cinder"

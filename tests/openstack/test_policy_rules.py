@@ -11,7 +11,7 @@ from moorage.cinder.service.config import conf as cinder_conf
 from moorage.cinder.types.service import KIND as CINDER
 from moorage.keystone.service.config import conf as keystone_conf
 from moorage.keystone.types.service import KIND as KEYSTONE
-from moorage.openstack.policy import can_parse
+from moorage.openstack.config.policy import can_parse
 from moorage.render.ini import read_ini
 from moorage.runtime.manifests.files import Manifest
 

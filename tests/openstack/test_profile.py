@@ -5,9 +5,12 @@ import json
 import pytest
 
 from moorage.core.meta import Key, Ref
-from moorage.openstack import database, jobs, oslo, pods, validation, workloads
+from moorage.openstack import validation
+from moorage.openstack.config import oslo
+from moorage.openstack.database import connection as database
 from moorage.openstack.profile import ServiceInstance, ServiceProfile
 from moorage.openstack.types import Database, Deployment, Image, Logging, Uwsgi
+from moorage.openstack.workloads import jobs, manifests, pods
 
 PROFILE = ServiceProfile("cinder", 8776, 42407, "cinder.wsgi.api:application", "/healthcheck", ("db", "sync"))
 VOLUMES = [pods.config_volume(PROFILE, "block-config"), pods.TMP]
@@ -26,8 +29,8 @@ def test_manifests_follow_the_profile(instance):
     migration = pods.manage_template(instance, settings, VOLUMES, PROFILE.db_sync)
     rendered = [
         url,
-        workloads.deployment(instance, api, 1),
-        workloads.service(instance),
+        manifests.deployment(instance, api, 1),
+        manifests.service(instance),
         jobs.db_sync(instance, {}, migration),
         oslo.logging_options(PROFILE, Logging(format="json")),
     ]
@@ -49,12 +52,12 @@ def test_another_component_receives_no_api_traffic(instance):
     template = pods.deployment_template(
         instance, Deployment(), container, VOLUMES, connection="", component="scheduler"
     )
-    scheduler = workloads.deployment(instance, template, 1, component="scheduler")
+    scheduler = manifests.deployment(instance, template, 1, component="scheduler")
     labels = template["metadata"]["labels"].items()
 
     assert scheduler["metadata"]["name"] == "block-scheduler"
     assert scheduler["spec"]["selector"]["matchLabels"].items() <= labels
-    assert not workloads.service(instance)["spec"]["selector"].items() <= labels
+    assert not manifests.service(instance)["spec"]["selector"].items() <= labels
 
 
 def test_errors_name_the_block_that_was_checked():

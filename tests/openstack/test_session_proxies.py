@@ -4,7 +4,7 @@ import pytest
 import requests.sessions
 from keystoneauth1.session import Session
 
-from moorage.openstack.clouds import remember_proxies
+from moorage.openstack.clouds.credentials import remember_proxies
 
 PROXY = "http://127.0.0.1:3128"
 

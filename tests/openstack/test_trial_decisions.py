@@ -6,10 +6,10 @@ import pytest
 
 from moorage.core.gate import Decision
 from moorage.core.timestamps import format_timestamp
-from moorage.openstack.jobs import INPUT_HASH, RETRY_SECONDS
 from moorage.openstack.kinds import JOB
 from moorage.openstack.trial.results import Outcome, Results
 from moorage.openstack.trial.run import Run, leftover
+from moorage.openstack.workloads.jobs import INPUT_HASH, RETRY_SECONDS
 from moorage.runtime.children import Create, Remove
 
 ROLL_OUT, WAIT, HOLD = Decision.ROLL_OUT, Decision.WAIT, Decision.HOLD

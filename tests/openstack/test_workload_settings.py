@@ -13,8 +13,8 @@ from moorage.core.secret import SecretText
 from moorage.keystone.service.pods import manifests
 from moorage.keystone.service.render import desired_state
 from moorage.node.pods.environment import PodContext, environment
-from moorage.openstack.jobs import JobReasons, next_step
-from moorage.openstack.placement import PREFERRED, REQUIRED
+from moorage.openstack.workloads.jobs import JobReasons, next_step
+from moorage.openstack.workloads.placement import PREFERRED, REQUIRED
 from moorage.pocketid.instance.workload.pods import Keys, server_container, template
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.runtime.children import Remove

@@ -20,11 +20,11 @@ from tests.real.store_reader import StoreReader
 from moorage.apiserver.auth.authentication import AUTHENTICATED, User
 from moorage.apiserver.server import Server
 from moorage.core.meta import ResourceType
-from moorage.files import create_directory
 from moorage.http.server import Listener
 from moorage.kube.client import Client
 from moorage.kube.config import Connection
 from moorage.kube.credentials import Fixed, bearer
+from moorage.process.files import create_directory
 
 Prepare = Callable[[Client], Awaitable[None]]
 """Writes the same data for every caller, and returns once its kinds are served."""

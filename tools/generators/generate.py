@@ -83,9 +83,9 @@ def generated() -> dict[str, str]:
     # Neither distribution may import the other.
     for source, copy in (
         ("heat/templates.py", "delegation/admin/heat_templates.py"),
-        ("osc/batch.py", "batch.py"),
+        ("osc/batch.py", "console/batch.py"),
         ("osc/lookup.py", "delegation/admin/lookup.py"),
-        ("osc/responses.py", "openstack/responses.py"),
+        ("osc/responses.py", "openstack/clouds/responses.py"),
         ("osc/service_checks.py", "delegation/admin/service_checks.py"),
     ):
         shared = f"packages/moorage-auth/src/moorage_auth/{source}"

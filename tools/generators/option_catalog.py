@@ -102,7 +102,7 @@ def option_types(found: Options) -> dict[str, dict[str, list[dict[str, Any]]]]:
 
 
 def describe(type_: Any) -> dict[str, Any]:
-    """Describe a type with the fields of `moorage.openstack.option_types.OptionType`, or return {} for any text."""
+    """Describe a type with the fields of `moorage.openstack.config.option_types.OptionType`, or return {} for any text."""
     form: dict[str, Any] = {}
     if isinstance(type_, types.Boolean):
         form = {"kind": "boolean"}

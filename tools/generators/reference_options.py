@@ -5,8 +5,8 @@ from collections.abc import Iterator, Mapping
 from moorage.cinder.backend import admission, options
 from moorage.cinder.backup_backend import options as backup_options
 from moorage.cinder.service.config import option_rules
-from moorage.keystone.backend.settings.ldap import variant
-from moorage.keystone.backend.settings.ldap.options import WRITABLE
+from moorage.keystone.backend_settings.ldap import variant
+from moorage.keystone.backend_settings.ldap.options import WRITABLE
 
 
 def page() -> Iterator[str]:

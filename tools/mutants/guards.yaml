@@ -11,13 +11,13 @@ moorage/keystone/backend/rollout/ldap_comparison.py:
   tests: [tests/keystone/backend/rollout/test_ldap_comparison.py]
 moorage/openstack/scripts/access_change.py:
   tests: [tests/keystone/backend/rollout/test_access_change.py]
-moorage/keystone/backend/settings/compare/ldap_options.py:
-  tests: [tests/keystone/backend/settings/test_edit_warnings.py, tests/keystone/backend/rollout/test_ldap_removals.py,
-    tests/keystone/backend/settings/test_ldap_defaults.py]
-moorage/keystone/backend/settings/ldap/defaults.py:
-  tests: [tests/keystone/backend/settings/test_ldap_defaults.py]
+moorage/keystone/backend_settings/compare/ldap_options.py:
+  tests: [tests/keystone/backend_settings/test_edit_warnings.py, tests/keystone/backend/rollout/test_ldap_removals.py,
+    tests/keystone/backend_settings/test_ldap_defaults.py]
+moorage/keystone/backend_settings/ldap/defaults.py:
+  tests: [tests/keystone/backend_settings/test_ldap_defaults.py]
 moorage/keystone/backend/rollout/ldap_detection.py:
-  tests: [tests/keystone/backend/settings/test_ldap_defaults.py]
+  tests: [tests/keystone/backend_settings/test_ldap_defaults.py]
 moorage/openstack/scripts/directory_sample.py:
   tests: [tests/keystone/backend/rollout/test_directory_sample.py]
   functions: [compare, _suspects, other_names]
@@ -29,13 +29,13 @@ moorage/openstack/scripts/directory_sample.py:
     - reason: Keystone cannot log in a name that two entries share.
       mutants:
         - "SampledDirectory.other_names: yield from self._user_values(equals(ours, name), theirs, limit=1) -> yield from self._user_values(equals(ours, name), theirs, limit=2)"
-moorage/keystone/backend/settings/compare/effects.py:
-  tests: [tests/keystone/backend/settings/test_effects.py, tests/keystone/backend/settings/test_edit_warnings.py]
+moorage/keystone/backend_settings/compare/effects.py:
+  tests: [tests/keystone/backend_settings/test_effects.py, tests/keystone/backend_settings/test_edit_warnings.py]
   functions: [_covers_tree, enables_everyone, _implies, _conditions]
 moorage/keystone/backend/rollout/ldap_removals.py:
   tests: [tests/keystone/backend/rollout/test_ldap_removals.py]
 moorage/keystone/backend/rollout/reverts.py:
-  tests: [tests/keystone/backend/rollout/test_ldap_removals.py, tests/keystone/backend/settings/test_ldap_defaults.py]
+  tests: [tests/keystone/backend/rollout/test_ldap_removals.py, tests/keystone/backend_settings/test_ldap_defaults.py]
   equivalent:
     - reason: It only saves time in a reconcile without an edit.
       mutants:
@@ -54,14 +54,14 @@ moorage/keystone/backend/reconcile/ldap/lookups.py:
 moorage/app/wait/obstacles.py:
   tests: [tests/cli/test_wait_holds.py]
   functions: [_names_other_provider]
-moorage/keystone/backend/settings/mappings/omissions.py:
+moorage/keystone/backend_settings/mappings/omissions.py:
   tests: [tests/keystone/backend/rollout/test_lost_lines.py]
 moorage/keystone/mapping/dangers.py:
-  tests: [tests/keystone/backend/settings/test_open_claims.py, tests/keystone/audit/test_checks.py]
-moorage/keystone/backend/settings/mappings/open_claims.py:
-  tests: [tests/keystone/backend/settings/test_open_claims.py]
-moorage/keystone/backend/settings/mappings/schema_version.py:
-  tests: [tests/keystone/backend/settings/test_schema_version.py]
+  tests: [tests/keystone/backend_settings/test_open_claims.py, tests/keystone/audit/test_checks.py]
+moorage/keystone/backend_settings/mappings/open_claims.py:
+  tests: [tests/keystone/backend_settings/test_open_claims.py]
+moorage/keystone/backend_settings/mappings/schema_version.py:
+  tests: [tests/keystone/backend_settings/test_schema_version.py]
 moorage/keystone/backend/reconcile/federation/retention.py:
   tests: [tests/keystone/backend/reconcile/test_retention.py]
 moorage/keystone/backend/reconcile/federation/apply_retention.py:
@@ -75,23 +75,23 @@ moorage/keystone/service/holds/federation_edits.py:
   tests: [tests/keystone/service/test_lost_federation.py]
 moorage/app/state/project_history.py:
   tests: [tests/keystone/project/test_restored_database.py]
-moorage/keystone/backend/settings/compare/lost_lines.py:
+moorage/keystone/backend_settings/compare/lost_lines.py:
   tests: [tests/keystone/backend/rollout/test_lost_lines.py]
-moorage/keystone/backend/settings/compare/lost_qualifiers.py:
+moorage/keystone/backend_settings/compare/lost_qualifiers.py:
   tests: [tests/keystone/backend/rollout/test_lost_qualifiers.py]
 moorage/keystone/backend/rollout/removals.py:
-  tests: [tests/keystone/backend/rollout/test_removals.py, tests/keystone/backend/settings/test_bearer.py, tests/keystone/backend/rollout/test_lost_lines.py]
+  tests: [tests/keystone/backend/rollout/test_removals.py, tests/keystone/backend_settings/test_bearer.py, tests/keystone/backend/rollout/test_lost_lines.py]
   equivalent:
     - reason: A candidate that only removes access starts from rules, and has rules. The default only satisfies mypy.
       mutants:
         - "_claims: return {remote.type for rule in backend.spec.mappings or () for remote in rule.remote} -> return {remote.type for rule in backend.spec.mappings for remote in rule.remote}"
-moorage/keystone/backend/settings/mappings/intersection.py:
+moorage/keystone/backend_settings/mappings/intersection.py:
   tests: [tests/keystone/backend/rollout/test_removals.py]
   equivalent:
     - reason: Every caller has rules. The default only satisfies mypy.
       mutants:
         - "expected_values: return {(item.type, value) for rule in rules or () for item in rule.remote for value in item.any_one_of or ()} -> return {(item.type, value) for rule in rules for item in rule.remote for value in item.any_one_of or ()}"
-moorage/keystone/backend/settings/assignments.py:
+moorage/keystone/roles/assignments.py:
   tests: [tests/keystone/backend/rollout/test_removals.py]
   functions: [narrowed_groups, _without, differences]
   equivalent:
@@ -99,17 +99,17 @@ moorage/keystone/backend/settings/assignments.py:
       mutants:
         - "narrowed_groups: return tuple((_without(group, revoked, accepted.domain.name) for group in accepted.groups or ())) -> return tuple((_without(group, revoked, accepted.domain.name) for group in accepted.groups))"
         - "differences: return sum((old != new for old, new in zip(one, other, strict=True))) -> return sum((old != new for old, new in zip(one, other, strict=False)))"
-moorage/keystone/backend/settings/oidc/bearer.py:
-  tests: [tests/keystone/backend/settings/test_bearer.py]
+moorage/keystone/backend_settings/oidc/bearer.py:
+  tests: [tests/keystone/backend_settings/test_bearer.py]
   functions: [_check_age, partial_logins]
-moorage/keystone/backend/settings/federation/user_ids.py:
-  tests: [tests/keystone/backend/settings/test_user_ids.py]
+moorage/keystone/backend_settings/federation/user_ids.py:
+  tests: [tests/keystone/backend_settings/test_user_ids.py]
   equivalent:
     - reason: Both lists have one entry for each rule.
       mutants:
         - "_unchecked_claims: for rule, claims in zip(rules, of_rules, strict=True): -> for rule, claims in zip(rules, of_rules, strict=False):"
         - "with_id_conditions: return [{**rule, 'remote': [*rule['remote'], *({'type': claim, 'not_any_of': ['']} for claim in claims)]} for rule, claims in zip(rules, _unchecked_claims(spec), strict=True)] -> return [{**rule, 'remote': [*rule['remote'], *({'type': claim, 'not_any_of': ['']} for claim in claims)]} for rule, claims in zip(rules, _unchecked_claims(spec), strict=False)]"
-moorage/keystone/backend/settings/compare/provider_defaults.py:
+moorage/keystone/backend_settings/compare/provider_defaults.py:
   tests: [tests/keystone/backend/rollout/test_provider_defaults.py]
 moorage/keystone/backend/reconcile/federation/report.py:
   tests: [tests/keystone/backend/rollout/test_removals.py]
@@ -124,7 +124,7 @@ moorage/openstack/trial/run.py:
 # Role ownership and protection
 moorage/keystone/backend/reconcile/roles/ownership.py:
   tests: [tests/keystone/backend/reconcile/test_ownership_rules.py]
-moorage/keystone/backend/reconcile/roles/protection.py:
+moorage/keystone/roles/last_administrator.py:
   tests: [tests/keystone/backend/reconcile/test_protected_roles.py, tests/keystone/test_successors.py,
     tests/keystone/backend/reconcile/test_essential_users.py]
 moorage/keystone/backend/reconcile/roles/typos.py:
@@ -205,7 +205,7 @@ moorage/pocketid/instance/workload/decide.py:
   functions: [route_awaits_first_user]
 
 # SQL accounts
-moorage/openstack/sql_account.py:
+moorage/openstack/database/sql_account.py:
   tests: [tests/openstack/test_account_choice.py]
   functions: [own_name, _is_current, _declared_password]
 
@@ -249,7 +249,7 @@ moorage/cinder/scripts/monitors/stored_data.py:
 moorage/cinder/scripts/commands/check_storage.py:
   tests: [tests/cinder/test_stored_data.py, tests/cinder/test_scripts.py]
   functions: [stranding, main]
-moorage/openstack/lost_lines.py:
+moorage/openstack/config/lost_lines.py:
   tests: [tests/openstack/test_lost_lines.py]
   functions: [_lost_options, _lost_rules, _has_effect]
 moorage/cinder/scripts/patches/ceph_backups.py:
@@ -530,7 +530,7 @@ moorage/pocketid/oidcclient/credentials/rotation.py:
   tests: [tests/pocketid/oidcclient/test_rotation.py]
 
 # Whether a project is empty, and which limits it keeps
-moorage/openstack/catalog.py:
+moorage/openstack/identity/catalog.py:
   tests: [tests/openstack/test_catalog.py]
   functions: [build_catalog, _chosen, _current_url, _is_enabled, _region_of, in_use, types_with_disabled_region]
 moorage/keystone/project/services/decide_contents.py:

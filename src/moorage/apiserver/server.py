@@ -33,9 +33,9 @@ from moorage.apiserver.storage.watch_cache import WatchCache
 from moorage.apiserver.tls import Pki, ensure_pki, signing_key
 from moorage.apiserver.webhook import Caller, Handler
 from moorage.core.timestamps import utc_now
-from moorage.files import create_directory, write_atomic
 from moorage.http.server import Listener
-from moorage.supervision import supervise
+from moorage.process.files import create_directory, write_atomic
+from moorage.process.supervision import supervise
 
 _MIN_REVISIONS = 10_000
 _SWEEP = 5.0

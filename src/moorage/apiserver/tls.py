@@ -17,9 +17,9 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 from moorage.core.errors import StorageError
 from moorage.core.secret import SecretText
-from moorage.files import create_directory, write_atomic
 from moorage.http import certificates
 from moorage.http.certificates import Pair
+from moorage.process.files import create_directory, write_atomic
 
 _LEAF_LIFE = timedelta(days=365)
 _DAMAGED = (FileNotFoundError, ValueError, TypeError, UnsupportedAlgorithm, x509.InvalidVersion)

@@ -5,8 +5,8 @@ from functools import cache
 from typing import Final
 
 from moorage.cinder.types.service import PROFILE, Cinder
-from moorage.openstack.option_names import Names, by_version, did_you_mean, hint, of_any_version
-from moorage.openstack.option_types import ANY_RELEASE, OptionTypes
+from moorage.openstack.config.option_names import Names, by_version, did_you_mean, hint, of_any_version
+from moorage.openstack.config.option_types import ANY_RELEASE, OptionTypes
 from moorage.openstack.releases import major_of_tag, release_of_tag
 
 _PACKAGE: Final = "moorage.cinder"

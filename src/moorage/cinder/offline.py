@@ -8,12 +8,12 @@ from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.outcome import Stalled
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import SecretFault
-from moorage.openstack import workloads
 from moorage.openstack.external.rules import common_features
 from moorage.openstack.offline import Output, References, Rendered, identified
 from moorage.openstack.trial.connection import Connection, files_secret
 from moorage.openstack.trial.database import static_account
 from moorage.openstack.trial.decide import in_effect_suffix
+from moorage.openstack.workloads import manifests as workloads
 from moorage.render.bundle import Bundle
 
 from . import ceph

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.pipes import tolerate_closed_pipes
+from moorage.console.pipes import tolerate_closed_pipes
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem

@@ -68,7 +68,7 @@ def starters(_context: Context, _parameter: Parameter, typed: str) -> list[str]:
 def clouds(_context: Context, _parameter: Parameter, typed: str) -> list[str]:
     from openstack.config.loader import CONFIG_FILES
 
-    from moorage.openstack import clouds_file
+    from moorage.openstack.clouds import clouds_file
 
     in_use = next(filter(os.path.isfile, (os.environ.get("OS_CLIENT_CONFIG_FILE", ""), *CONFIG_FILES)), "")
     try:

@@ -8,9 +8,9 @@ from moorage.app.connection.cluster import resource_named, with_client
 from moorage.app.connection.selection import Selection
 from moorage.cli.output import print_note
 from moorage.cli.selection import resource_arguments
+from moorage.console.pipes import output_is_closed
 from moorage.core.printable import printable
 from moorage.core.redaction import without_credentials
-from moorage.pipes import output_is_closed
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client

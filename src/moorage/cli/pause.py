@@ -25,7 +25,7 @@ def command(selection: Selection, timeout: str) -> None:
     Example:  moorage pause KeystoneIdentityBackend/corp -n openstack
     """
     from moorage.app.resources.triggers import set_paused, until_paused
-    from moorage.bulk import bulk
+    from moorage.console.bulk import bulk
 
     seconds = positive_seconds("--timeout", timeout)
 

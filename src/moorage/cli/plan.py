@@ -99,7 +99,7 @@ def command(
         from moorage.app.plan.simulation import simulate
         from moorage.app.plan.stand_ins import with_stand_ins
         from moorage.app.state.cloud import Cloud
-        from moorage.openstack.clouds import open_cloud
+        from moorage.openstack.clouds.credentials import open_cloud
         from moorage.runtime import logs
 
     check_state_options("out", "prune")

@@ -32,8 +32,8 @@ def command(selection: Selection, wait: bool, timeout: str, state: Path | None) 
     Example:  moorage reconcile KeystoneIdentityBackend/planetexpress -n openstack
     """
     from moorage.app.resources.triggers import request_fresh_status, request_reconcile
-    from moorage.bulk import bulk
     from moorage.cli.wait_loop import follow_change
+    from moorage.console.bulk import bulk
 
     seconds = wait_seconds(timeout, wait=wait)
     if wait and state:

@@ -7,9 +7,9 @@ import click
 
 from moorage.app.connection.cluster import Located, locate, moorage_kinds, with_client
 from moorage.app.connection.selection import Named, Selection
-from moorage.bulk import bulk
 from moorage.cli.output import print_warning
 from moorage.cli.selection import resource_arguments
+from moorage.console.bulk import bulk
 from moorage.core.errors import RefusedError
 from moorage.core.meta import is_terminating
 

@@ -14,8 +14,8 @@ from moorage.cli.options import (
 )
 from moorage.cli.output import age, print_json, print_remaining_access, print_stderr, print_warning, print_wrapped_table
 from moorage.cli.selection import resource_arguments
+from moorage.console.pipes import output_is_closed
 from moorage.core.errors import TransportError
-from moorage.pipes import output_is_closed
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client

@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 import structlog
 
 from moorage.core.errors import InputError, MoorageError
-from moorage.files import create_directory, write_atomic
+from moorage.process.files import create_directory, write_atomic
 
 from .audit.checkpoint import Checkpoint
 from .audit.store_identity import new_store_id

@@ -20,7 +20,7 @@ from pydantic import (
 from moorage.core.errors import InputError
 from moorage.core.secret import SecretText
 from moorage.core.spelling import did_you_mean
-from moorage.files import SMALL_FILE, FileTooLarge, read_failure, read_limited_text
+from moorage.process.files import SMALL_FILE, FileTooLarge, read_failure, read_limited_text
 
 from .config_file import read_sections
 from .errors import describe

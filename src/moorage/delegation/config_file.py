@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Final
 
 from moorage.core.errors import InputError
-from moorage.files import SMALL_FILE, FileTooLarge, read_failure, read_limited_text
+from moorage.process.files import SMALL_FILE, FileTooLarge, read_failure, read_limited_text
 
 CONFIG_NAME: Final = "delegation.conf"
 _QUOTED_OPTION: Final = re.compile(r"""(?P<option>\s*\w+\s*[=:]\s*(["']).*?\2)(\s+[#;].*)?""")

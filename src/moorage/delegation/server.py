@@ -14,7 +14,7 @@ from aiohttp import web
 
 from moorage.core.errors import ExternalError
 from moorage.http import server as http
-from moorage.supervision import spawn
+from moorage.process.supervision import spawn
 
 from .api.anonymous import AnonymousLimits
 from .api.application import create_api, create_monitoring, report_failure

@@ -12,7 +12,7 @@ from moorage.core.errors import ExternalError
 from moorage.demo.console import Console
 from moorage.demo.runner import MOORAGE
 from moorage.node.images.store import ImageStore, default_cache
-from moorage.supervision import spawn
+from moorage.process.supervision import spawn
 
 _STAGES = {
     "base": "installing Debian packages",

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from moorage.demo.console import Console
-from moorage.supervision import spawn
+from moorage.process.supervision import spawn
 
 Story = Callable[[Console, Path, bool], Coroutine[Any, Any, None]]
 """A demo. It takes the console, a directory for its data, and whether to keep running at the end."""

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 import structlog
 
-from moorage.supervision import spawn
+from moorage.process.supervision import spawn
 
 _BACKLOG: Final = 1024
 _RETRY_DELAY: Final = 1.0

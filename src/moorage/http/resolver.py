@@ -10,7 +10,7 @@ from contextlib import suppress
 from aiohttp.abc import AbstractResolver, ResolveResult
 from aiohttp.resolver import ThreadedResolver
 
-from moorage.supervision import log_failure
+from moorage.process.supervision import log_failure
 
 Lookup = Callable[[str, str], str | None]
 """Maps (namespace, service) to a ClusterIP, or None if the Service does not exist."""

@@ -8,7 +8,7 @@ import ssl
 from functools import cache
 from pathlib import Path
 
-from moorage.files import MEDIUM_FILE, check_size
+from moorage.process.files import MEDIUM_FILE, check_size
 
 
 def client_context(*, cafile: str | Path | None = None, cadata: str | None = None) -> ssl.SSLContext:

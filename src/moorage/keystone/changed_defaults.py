@@ -3,10 +3,10 @@
 from collections.abc import Iterator
 
 from moorage.core.changed_defaults import ChangedDefault
-from moorage.keystone.backend.settings.compare.provider_defaults import default_protections
-from moorage.keystone.backend.settings.ldap.disabled_accounts import EVERYONE_ENABLED, as_lines, uses_enabled_defaults
-from moorage.keystone.backend.settings.ldap.trust import USE_TLS, implies_start_tls
-from moorage.keystone.backend.settings.mappings.schema_version import defaults_to_schema_3, permanent_roles_line
+from moorage.keystone.backend_settings.compare.provider_defaults import default_protections
+from moorage.keystone.backend_settings.ldap.disabled_accounts import EVERYONE_ENABLED, as_lines, uses_enabled_defaults
+from moorage.keystone.backend_settings.ldap.trust import USE_TLS, implies_start_tls
+from moorage.keystone.backend_settings.mappings.schema_version import defaults_to_schema_3, permanent_roles_line
 from moorage.keystone.types.backend import Spec
 
 

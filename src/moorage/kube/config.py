@@ -19,7 +19,7 @@ from moorage.core.errors import InputError
 from moorage.core.secret import SecretText
 from moorage.core.urls import url_fault
 from moorage.core.yamltext import decode
-from moorage.files import MEDIUM_FILE, read_limited
+from moorage.process.files import MEDIUM_FILE, read_limited
 
 from .credentials import Credentials, ExecPlugin, ExecSpec, Fixed, TokenFile, basic, bearer
 from .proxy import proxy_for

@@ -18,7 +18,7 @@ from typing import Any, Protocol
 from moorage.core.errors import TransportError
 from moorage.core.secret import SecretText
 from moorage.core.timestamps import utc_now
-from moorage.files import SMALL_FILE, read_limited
+from moorage.process.files import SMALL_FILE, read_limited
 
 from .tls import NO_SECRET
 

@@ -23,10 +23,10 @@ from moorage.kube.resources import (
     SECRETS,
     SERVICES,
 )
+from moorage.process.supervision import restarting
 from moorage.runtime.events import Recorder
 from moorage.runtime.reflector import Reflector
 from moorage.runtime.spec import Event
-from moorage.supervision import restarting
 
 WATCHED = (PODS, SERVICES, ENDPOINTS, CONFIG_MAPS, SECRETS, PVCS, DEPLOYMENTS, REPLICA_SETS, JOBS, CRON_JOBS, PDBS)
 _BY_OWNER = "owner"

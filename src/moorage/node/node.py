@@ -34,8 +34,8 @@ from moorage.node.pods.orphans import stop_orphans
 from moorage.node.pods.state_files import read_state
 from moorage.node.pods.users import record_user_seed
 from moorage.node.pods.worker import Worker
+from moorage.process.supervision import spawn, supervise
 from moorage.runtime.tasks import first_of
-from moorage.supervision import spawn, supervise
 
 _log = structlog.get_logger("moorage.node")
 _RESUME_INTERVAL = 0.1

@@ -17,8 +17,6 @@ from moorage.core.redaction import quotable
 from moorage.core.urls import url_fault
 from moorage.schema.fielderror import FieldError, duplicate, forbidden, invalid, not_supported, required
 
-from .placement import PREFERRED, REQUIRED
-from .pods import resources as effective_resources
 from .profile import ServiceProfile
 from .types import (
     Autoscaling,
@@ -35,7 +33,9 @@ from .types import (
     Toleration,
     Uwsgi,
 )
-from .uwsgi import memory_mib
+from .workloads.placement import PREFERRED, REQUIRED
+from .workloads.pods import resources as effective_resources
+from .workloads.uwsgi import memory_mib
 
 _CONTROL: Final = "must not contain newline, carriage-return or other control characters"
 

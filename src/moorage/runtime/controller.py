@@ -19,7 +19,7 @@ from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.http.client import observe_unanswered_writes
 from moorage.kube.errors import Conflict
-from moorage.supervision import supervise
+from moorage.process.supervision import supervise
 
 from .backlog import Limits, Priority
 from .clusters.placement import is_built_in

@@ -12,7 +12,7 @@ from typing import Final
 
 from moorage.core.meta import Key, ResourceType
 from moorage.http.connector import DELIVERY_TIMEOUT
-from moorage.supervision import spawn
+from moorage.process.supervision import spawn
 
 AWAITING_LATE_REQUESTS: Final = "AwaitingLateRequests"
 """Condition reason for a deletion that waits only for the bound."""

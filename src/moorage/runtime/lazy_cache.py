@@ -13,7 +13,7 @@ from moorage.core.meta import JsonObject, Key, ResourceType, controller_of, key_
 from moorage.kube.client import Client
 from moorage.kube.errors import Conflict, NotFound
 from moorage.kube.resources import CONFIG_MAPS, SECRETS
-from moorage.supervision import restarting
+from moorage.process.supervision import restarting
 
 from .locks import KeyedLocks
 from .reflector import Reflector, version_of

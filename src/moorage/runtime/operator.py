@@ -23,8 +23,8 @@ from moorage.http.resolver import ServiceResolver
 from moorage.http.sessions import Sessions
 from moorage.kube.client import Client
 from moorage.kube.resources import SERVICES
+from moorage.process.supervision import restarting
 from moorage.schema.review import Admission
-from moorage.supervision import restarting
 
 from . import health
 from .clusters.placement import CLUSTERS_NAMESPACE, is_built_in

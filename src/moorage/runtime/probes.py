@@ -13,7 +13,7 @@ from typing import Final, Protocol
 
 from moorage.core.health import PROBE_AT, Check, Result, pending
 from moorage.core.meta import JsonObject, Key, ResourceType, annotations_of
-from moorage.supervision import log_failure, spawn
+from moorage.process.supervision import log_failure, spawn
 
 from .lockouts import Attempts, Credential, Lockouts
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import structlog
 
-from moorage.supervision import spawn
+from moorage.process.supervision import spawn
 
 _log = structlog.get_logger("moorage.operator")
 

@@ -18,7 +18,7 @@ from moorage.cli.delegation.grants import _delete_matches
 from moorage.core.errors import MoorageError
 from moorage.delegation import ratelimit
 from moorage.delegation.admin.cloud import Cloud
-from moorage.openstack import responses
+from moorage.openstack.clouds import responses
 from moorage_auth.osc import responses as osc_responses
 
 ALICE = static_user("a" * 32)

@@ -12,7 +12,7 @@ from tests.delegation.federated import TTL_MINUTES, FederatedUser, trust_works
 from tests.delegation.harness import without_grace
 from tests.delegation.workloads import harness as workloads
 
-from moorage.batch import Batch
+from moorage.console.batch import Batch
 from moorage.delegation.admin import stacks
 from moorage.delegation.grants.lifecycle import recheck
 from moorage.delegation.grants.repository import IN_GRACE, record_key

@@ -14,8 +14,8 @@ from tests.delegation.commands import login_of, run
 from tests.delegation.proxy_responses import each_proxy_response, web_response
 from tests.delegation.static_keystone import static_user
 
-from moorage.batch import Batch
 from moorage.cli.delegation.grants import _delete_listed
+from moorage.console.batch import Batch
 from moorage.core.errors import MoorageError
 from moorage.delegation.admin import trusts
 from moorage.delegation.admin.cloud import Cloud
@@ -25,7 +25,7 @@ from moorage.delegation.identity.caller import AuthType, Caller
 from moorage.delegation.policy.engines import OpaPolicy
 from moorage.delegation.store.base import Transaction, closing_store
 from moorage.delegation.store.etcd import EtcdStore
-from moorage.openstack.responses import Absent
+from moorage.openstack.clouds.responses import Absent
 
 ALICE = static_user("alice")
 KEYSTONES_404 = 404, {"error": {"code": 404, "title": "Not Found", "message": "Could not find trust: t."}}

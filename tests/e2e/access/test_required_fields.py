@@ -14,7 +14,7 @@ from tests.real.existing_cloud import existing_cloud
 from tests.real.samba import samba
 
 from moorage.demo.servers.slapd import ROOT_PASSWORD
-from moorage.keystone.backend.settings.ldap.disabled_accounts import EVERYONE_ENABLED, FOREVER, LOCK_TIME
+from moorage.keystone.backend_settings.ldap.disabled_accounts import EVERYONE_ENABLED, FOREVER, LOCK_TIME
 
 from .sites import Operator, State25, State30, output_of
 from .sources import Directory

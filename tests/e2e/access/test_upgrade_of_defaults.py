@@ -26,7 +26,7 @@ from tests.real.providers.oidc_provider import SECRET, oidc_provider
 from tests.real.providers.simplesamlphp import simplesamlphp
 
 from moorage.apiserver.patch import merge_patch
-from moorage.keystone.backend.settings.ldap.disabled_accounts import EVERYONE_ENABLED
+from moorage.keystone.backend_settings.ldap.disabled_accounts import EVERYONE_ENABLED
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(2400)]
 

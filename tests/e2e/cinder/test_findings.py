@@ -13,7 +13,7 @@ from tests.real.process import poll
 
 from moorage.core.health import health_of
 from moorage.kube import resources
-from moorage.openstack.jobs import job_state
+from moorage.openstack.workloads.jobs import job_state
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1800)]
 OLD = "rbd:volumes@rbd-1"

@@ -7,7 +7,7 @@ from tests.real.database import NAME, USER
 from tests.real.mariadb import CLIENT, RELEASE_11_8, mariadb
 
 from moorage.keystone.types.service import PROFILE
-from moorage.openstack.database_sessions import init_command
+from moorage.openstack.database.sessions import init_command
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 NEW_TABLE = "CREATE TABLE tag (id varchar(64), FOREIGN KEY (id) REFERENCES project (id)) CHARSET utf8"

@@ -12,8 +12,8 @@ from moorage.app.machine.run import IMAGES
 from moorage.core.meta import Key, Ref
 from moorage.keystone.types.service import PROFILE
 from moorage.node.images.store import ImageStore, default_cache
-from moorage.openstack.database import TLS_CHECK_COMMAND, connection_url
-from moorage.openstack.database_tls import tls_directory
+from moorage.openstack.database.connection import TLS_CHECK_COMMAND, connection_url
+from moorage.openstack.database.tls import tls_directory
 from moorage.openstack.profile import ServiceInstance
 from moorage.openstack.types import Database, Image
 

@@ -5,7 +5,7 @@ from tests.real.process import poll
 
 from moorage.core.secret_data import secret_data
 from moorage.kube.resources import JOBS, SECRETS
-from moorage.openstack.jobs import job_state
+from moorage.openstack.workloads.jobs import job_state
 
 from .drill import status_of
 from .keystone import CACHE, HOST, PUBLIC, keystone_site, new_address, new_password, wrong_address, wrong_password

@@ -13,7 +13,7 @@ from tests.real.cloud_in_use import CLIENT_ID, ENDPOINTS, ISSUER, cloud_in_use
 from tests.real.directory import CORP, CORP_PASSWORD
 from tests.real.existing_cloud import CLOUD
 
-from moorage.keystone.backend.settings.ldap.disabled_accounts import EVERYONE_ENABLED
+from moorage.keystone.backend_settings.ldap.disabled_accounts import EVERYONE_ENABLED
 from moorage.keystone.types.backend import ADOPT, ADOPT_CONFIG
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1200)]

@@ -25,7 +25,7 @@ from tests.keystone.external.harness import BACKENDS, CLOUDS, harness
 from tests.real.certificates import Authority
 from tests.real.existing_cloud import CLOUD, existing_cloud
 
-from moorage.keystone.service.federation.options import CALLBACK_PAGE
+from moorage.keystone.delivery.apache.options import CALLBACK_PAGE
 from moorage.keystone.types.backend import ADOPT
 from moorage.kube.resources import SECRETS
 

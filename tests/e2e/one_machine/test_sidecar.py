@@ -11,7 +11,7 @@ from tests.e2e.databases.support import continuous_logins
 from tests.e2e.offline_providers import AUTH, backend, containers, documents, get_status, wait_until_projected
 from tests.e2e.one_machine.machine import Machine
 
-from moorage.keystone.service.federation.proxy import HEALTH_CHECK_PATH
+from moorage.keystone.delivery.apache.proxy import HEALTH_CHECK_PATH
 from moorage.kube import resources
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 import aiohttp
 from tests.e2e.cinder.volume_api import volume_api
 
-from moorage.openstack.database_sessions import RECYCLE_SECONDS
+from moorage.openstack.database.sessions import RECYCLE_SECONDS
 
 LOGIN_INTERVAL = 0.5
 VOLUME_INTERVAL = 3

@@ -19,7 +19,7 @@ from tests.real.providers.oidc_provider import AUDIENCE, CLIENT, JWT_CLIENT, OTH
 from tests.real.providers.simplesamlphp import simplesamlphp
 
 from moorage.app.keystone.device_login import DeviceOptions, device_entry
-from moorage.keystone.backend.settings.federation.sidecar import LUA_CHECK_PATH, NO_LUA
+from moorage.keystone.backend_settings.federation.sidecar import LUA_CHECK_PATH, NO_LUA
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 GUIDE = Path(__file__).parents[3] / "docs/guides/oidc-maintenance.md"

@@ -3,8 +3,8 @@
 from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER
 
 from moorage.apiserver.patch import merge_patch
-from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit
-from moorage.keystone.backend.settings.ldap.variant import OPTIONS, BindCredentials, section
+from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit
+from moorage.keystone.backend_settings.ldap.variant import OPTIONS, BindCredentials, section
 from moorage.keystone.types.backend import Spec
 
 BIND = BindCredentials(CORP_READER, CORP_PASSWORD)

@@ -6,8 +6,8 @@ from tests.keystone.external.federated import cloud
 from tests.keystone.external.random_settings import accepted_settings
 
 from moorage.app.offline.lint import lint_manifests
-from moorage.keystone.backend.settings.ldap.api_config import api_config
-from moorage.keystone.backend.settings.ldap.variant import validated_section
+from moorage.keystone.backend_settings.ldap.api_config import api_config
+from moorage.keystone.backend_settings.ldap.variant import validated_section
 from moorage.runtime.manifests.files import Manifest
 
 

@@ -6,7 +6,7 @@ from tests.cli.runner import run_moorage
 from tests.keystone.external.harness import stub_harness
 from tests.keystone.plan import clouds
 
-from moorage.keystone.backend.settings.mappings.stored_size import size_problem
+from moorage.keystone.backend_settings.mappings.stored_size import size_problem
 
 
 def rules(count):

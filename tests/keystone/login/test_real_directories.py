@@ -15,7 +15,7 @@ from tests.real.delegation.cloud import Cloud
 from tests.real.dirsrv import dirsrv, read_access_except
 from tests.real.samba import Samba, samba
 
-from moorage.keystone.backend.settings.ldap.disabled_accounts import EVERYONE_ENABLED
+from moorage.keystone.backend_settings.ldap.disabled_accounts import EVERYONE_ENABLED
 
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(900)]
 

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 from tests.keystone.mapping.declared import ISSUER, backend
 
-from moorage.keystone.backend.settings.mappings.simulation import try_backend, try_rules
+from moorage.keystone.backend_settings.mappings.simulation import try_backend, try_rules
 from moorage.keystone.mapping.engine import login, process
 from moorage.keystone.mapping.rules import keystone_rules
 from moorage.keystone.types.backend import KIND

@@ -7,7 +7,7 @@ from moorage.app.connection.cluster import FIELD_MANAGER, resource_named
 from moorage.app.plan.resources import load
 from moorage.app.plan.simulation import simulate
 from moorage.app.plan.transport import Reader
-from moorage.openstack.cloud_session import json_of
+from moorage.openstack.clouds.cloud_session import json_of
 from moorage.openstack.identity.judging import error_of
 from moorage.runtime.manifests.files import Manifest
 

@@ -23,7 +23,7 @@ from moorage.core.errors import InputError
 from moorage.keystone.addresses import internal_endpoint
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.resources import SECRETS
-from moorage.openstack.cloud_session import json_of
+from moorage.openstack.clouds.cloud_session import json_of
 from moorage.openstack.identity.judging import error_of
 from moorage.runtime.manifests.files import Manifest
 

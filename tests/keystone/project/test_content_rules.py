@@ -11,7 +11,7 @@ from moorage.keystone.project.services.decide_contents import (
     next_marker,
     to_inspect,
 )
-from moorage.openstack.catalog import Endpoint, build_catalog
+from moorage.openstack.identity.catalog import Endpoint, build_catalog
 from moorage.openstack.identity.errors import InvalidResponse
 
 USAGE = {

@@ -9,8 +9,8 @@ from tests.keystone.project.harness import manifest
 
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.outcome import Waiting
-from moorage.keystone.backend.settings.reference import API_NOT_READY, NO_CREDENTIAL, NO_KEYSTONE
-from moorage.keystone.backend.settings.render_inputs import Fault
+from moorage.keystone.connection.fault import Fault
+from moorage.keystone.connection.reference import API_NOT_READY, NO_CREDENTIAL, NO_KEYSTONE
 from moorage.keystone.project.decide_deletion import deletion_step, held_deletion
 from moorage.keystone.project.markers import Marker, Retention
 from moorage.keystone.project.members import MemberRole, Standing, TrackedRole

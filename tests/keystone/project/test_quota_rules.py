@@ -7,7 +7,7 @@ from moorage.core.outcome import Waiting
 from moorage.keystone.project.services.decide import managed_keys, managed_types, quota_step, removed_keys
 from moorage.keystone.project.services.state import Quota, ServiceFault, Services, SetQuota, TypeAccess
 from moorage.keystone.types.project import KIND
-from moorage.openstack.catalog import Endpoint
+from moorage.openstack.identity.catalog import Endpoint
 
 ONE = Endpoint("block-storage", "One", "http://127.0.0.1:1")
 TWO = Endpoint("block-storage", "Two", "http://127.0.0.1:2")

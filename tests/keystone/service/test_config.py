@@ -13,10 +13,10 @@ from hypothesis import strategies as st
 from oslo_config import cfg
 from tests.keystone.service import given
 
+from moorage.keystone.delivery.apache.options import FederationConfig
 from moorage.keystone.service.config.catalogue import misspelt_options, unknown_options
 from moorage.keystone.service.config.conf import ConfigInputs, config_files, overridden, owned, sections
-from moorage.keystone.service.federation.options import FederationConfig
-from moorage.openstack.oslo import ConfigFault
+from moorage.openstack.config.oslo import ConfigFault
 
 _line = st.text(st.characters(min_codepoint=32, max_codepoint=0x2FF, exclude_categories=("Cc", "Cs")), max_size=40)
 

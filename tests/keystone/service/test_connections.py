@@ -15,10 +15,10 @@ from moorage.core.meta import Key
 from moorage.core.secret_data import secret_data
 from moorage.keystone.service import admission
 from moorage.keystone.types.service import KIND
-from moorage.openstack.database_tls import mode_of
-from moorage.openstack.jobs import INPUT_HASH
+from moorage.openstack.database.tls import mode_of
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, JOB, NETWORK_POLICY, SECRET
 from moorage.openstack.trial.results import Outcome, Results
+from moorage.openstack.workloads.jobs import INPUT_HASH
 from moorage.runtime.field_ownership import LAST_APPLIED
 
 pytestmark = pytest.mark.slow

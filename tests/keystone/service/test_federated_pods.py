@@ -9,8 +9,8 @@ from tests.keystone.service import federated, given
 from moorage.core.meta import JsonObject
 from moorage.keystone.service.pods import manifests
 from moorage.keystone.service.render import desired_state, workload
-from moorage.openstack import workloads
-from moorage.openstack.pods import SECURITY_CONTEXT
+from moorage.openstack.workloads import manifests as workloads
+from moorage.openstack.workloads.pods import SECURITY_CONTEXT
 
 OIDC = {"name": "acme", "type": "OIDC"}
 SAML = {"name": "corp", "type": "SAML"}

@@ -13,7 +13,7 @@ from tests.real.keystone import PASSWORD, keystone
 from tests.real.login import login_body
 
 from moorage.keystone.types.service import PROFILE
-from moorage.openstack import uwsgi
+from moorage.openstack.workloads import uwsgi
 
 DOMAIN_FILE = """\
 [identity]

@@ -14,11 +14,11 @@ from moorage.core.meta import JsonObject
 from moorage.core.outcome import Waiting
 from moorage.core.remote_errors import redact
 from moorage.http.sessions import Sessions
-from moorage.keystone.service.federation.proxy import HEALTH_CHECK_PATH
+from moorage.keystone.delivery.apache.proxy import HEALTH_CHECK_PATH
 from moorage.keystone.service.health.checks import check_health
 from moorage.keystone.service.pods import manifests
-from moorage.openstack.database import CHECK_COMMAND, connection_url
-from moorage.openstack.jobs import JobReasons
+from moorage.openstack.database.connection import CHECK_COMMAND, connection_url
+from moorage.openstack.workloads.jobs import JobReasons
 from moorage.runtime.failures.pod_failures import SERVING, failure_messages
 from moorage.runtime.workload_http import DirectHttp
 

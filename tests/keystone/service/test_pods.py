@@ -19,11 +19,11 @@ from moorage.keystone.service.plan import Plan
 from moorage.keystone.service.pods import manifests
 from moorage.keystone.service.render import desired_state, workload
 from moorage.keystone.types.service import PROFILE
-from moorage.openstack import uwsgi
-from moorage.openstack.database import connection_url
-from moorage.openstack.jobs import input_hash
+from moorage.openstack.database.connection import connection_url
 from moorage.openstack.kinds import DEPLOYMENT
-from moorage.openstack.listening import listening
+from moorage.openstack.workloads import uwsgi
+from moorage.openstack.workloads.jobs import input_hash
+from moorage.openstack.workloads.listening import listening
 
 HOST = {"database": {"host": "db.acme.test", "database": "keystone", "secretRef": {"name": "keystone-db"}}}
 

@@ -16,7 +16,7 @@ from moorage.apiserver.options import DeleteOptions
 from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.storage.watch_cache import Change, Entry, Stale
 from moorage.core.meta import JsonObject
-from moorage.supervision import log_failure
+from moorage.process.supervision import log_failure
 
 Item = tuple[str, str]
 OwnerState = Literal["solid", "dangling", "waiting"]

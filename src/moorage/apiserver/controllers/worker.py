@@ -7,7 +7,7 @@ import structlog
 
 from moorage.apiserver.errors import StatusError
 from moorage.apiserver.storage.watch_cache import Stale
-from moorage.supervision import log_failure
+from moorage.process.supervision import log_failure
 
 log = structlog.get_logger(__name__)
 

@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Any
 
 from moorage.core.errors import StorageError
-from moorage.supervision import log_failure
+from moorage.process.supervision import log_failure
 
 FORMAT = 1
 """The store format, kept in SQLite's `user_version`. A store without one is format 1."""

@@ -16,7 +16,7 @@ from pydantic_core import PydanticSerializationError, to_json
 from moorage.apiserver.errors import StatusError, storage_refused, too_large
 from moorage.apiserver.storage.store import Past, Record, Store, WriteRefused
 from moorage.core.meta import JsonObject
-from moorage.supervision import log_failure
+from moorage.process.supervision import log_failure
 
 LARGEST = 1536 * 1024
 """The maximum size of a stored object in bytes."""

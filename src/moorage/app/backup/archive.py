@@ -20,10 +20,10 @@ from typing import IO, Any, Final, NamedTuple
 from moorage import __version__
 from moorage.apiserver.storage.store import FORMAT as STORE_FORMAT
 from moorage.app.machine.remembered_options import RECORD
+from moorage.console.progress import counting
 from moorage.core.errors import InputError
-from moorage.files import sync_directory
 from moorage.node.pods.users import USER_SEED
-from moorage.progress import counting
+from moorage.process.files import sync_directory
 
 FORMAT = 1
 HEADER = "moorage-backup.json"

@@ -6,13 +6,13 @@ from dataclasses import dataclass, field
 
 from moorage.app.backup.cluster_objects import CHILDREN, FILES, RESOURCES, WORKLOADS, is_managed, type_of, words_in
 from moorage.app.resources.workload_labels import KINDS_WITH_PODS
+from moorage.console.progress import tracked
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject, Key, ResourceType, controller_of, is_terminating, key_of, text_at
 from moorage.kube.client import Client
 from moorage.kube.errors import Forbidden, NotFound
 from moorage.kube.resources import NAMESPACES, SECRETS
-from moorage.openstack.database import CONNECTION_SECRET
-from moorage.progress import tracked
+from moorage.openstack.database.connection import CONNECTION_SECRET
 
 
 @dataclass

@@ -12,18 +12,18 @@ from typing import Final
 from moorage.app.backup.cluster_objects import FILES, RESOURCES, WORKLOADS, is_managed, named_of, type_of
 from moorage.app.connection.cluster import FIELD_MANAGER
 from moorage.app.connection.selection import Named
+from moorage.console.progress import tracked
 from moorage.core import conditions
 from moorage.core.errors import RefusedError
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject, Key, annotations_of, is_terminating, key_of, owners_of, status_of
 from moorage.core.pause import RESTORED, is_stopped_by_restore
 from moorage.core.reclaim import RECLAIM
-from moorage.keystone.backend.settings.reference import is_external
+from moorage.keystone.connection.reference import is_external
 from moorage.kube.client import Client
 from moorage.kube.errors import AlreadyExists, BadRequest, Invalid, NotFound
 from moorage.kube.resources import NAMESPACES, SERVICES
 from moorage.pocketid.types.references import ALLOW_WEAKER
-from moorage.progress import tracked
 
 UNFINISHED: Final = "unfinished"
 """The value of a resource's `RESTORED` annotation until the restore has finished. A workload's has its replicas."""

@@ -15,7 +15,7 @@ from moorage.app.machine.data_lock import LOCK, data_flag, lock_data
 from moorage.app.machine.remembered_options import RECORD
 from moorage.app.machine.state import running_machines
 from moorage.core.errors import InputError
-from moorage.files import create_directory, sync_directory, sync_filesystem
+from moorage.process.files import create_directory, sync_directory, sync_filesystem
 
 _IGNORED = {LOCK, "lost+found"}
 _RECREATED = {"logs", "node", "volumes"}

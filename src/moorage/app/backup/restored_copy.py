@@ -18,10 +18,10 @@ from moorage.app.resources.workload_labels import KINDS_WITH_PODS, labelled_owne
 from moorage.app.wait.watch import until
 from moorage.core.meta import JsonObject, Key, annotations_of, key_of, value_at
 from moorage.core.pause import RESTORED
-from moorage.files import sync_directory
-from moorage.keystone.backend.settings.reference import keystone_key, keystone_type
+from moorage.keystone.connection.reference import keystone_key, keystone_type
 from moorage.kube.client import Client
 from moorage.pocketid.types.references import ALLOW_WEAKER
+from moorage.process.files import sync_directory
 
 MARKER: Final = "restored"
 

@@ -13,7 +13,7 @@ from moorage.cinder.types.service import KIND as CINDER
 from moorage.core.meta import JsonObject, Key, annotations_of, controlled_by, is_terminating, key_of, text_at
 from moorage.core.pause import RESTORED, is_stopped_by_restore
 from moorage.core.secret_data import as_stored
-from moorage.keystone.backend.settings.reference import keystone_key, keystone_type
+from moorage.keystone.connection.reference import keystone_key, keystone_type
 from moorage.kube.client import Client
 from moorage.kube.errors import BadRequest, Forbidden, Invalid, NotFound
 from moorage.kube.resources import PVCS, SECRETS

@@ -3,11 +3,11 @@
 from collections.abc import Iterator
 from pathlib import PurePath
 
+from moorage.keystone.delivery.apache import token_age
 from moorage.keystone.export import Identity, OidcLogin
 from moorage.keystone.external.web_server import APACHE_FILE, METADATA_DIRECTORY, SECRETS_FILE
 from moorage.keystone.importing.oidc import audience_warning
 from moorage.keystone.importing.oidc_settings import DEFAULTS, INTROSPECTION, JWKS, OidcConfig, ProviderSettings
-from moorage.keystone.service.federation import token_age
 from moorage.runtime.manifests.files import Note
 
 from .current import files, oidc_metadata

@@ -10,8 +10,8 @@ from moorage.keystone.service.connections.cache import manage_program
 from moorage.kube.client import Client
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import CORE_EVENTS, DEPLOYMENTS, JOBS, PODS
-from moorage.openstack.pods import manage_argv
 from moorage.openstack.profile import ServiceInstance
+from moorage.openstack.workloads.pods import manage_argv
 
 _POLL = 0.25
 _KEPT_SECONDS = 600

@@ -13,16 +13,16 @@ from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key, text_at
 from moorage.core.unfilled import unfilled
 from moorage.core.yamlwrite import dump_all
-from moorage.files import MEDIUM_FILE, read_limited
 from moorage.keystone.access.api import Api
 from moorage.keystone.audit import backends, external_keystone, group_roles
 from moorage.keystone.audit.snapshot import Snapshot
-from moorage.keystone.backend.settings.assignments import Assignment
-from moorage.keystone.backend.settings.reference import is_external
+from moorage.keystone.connection.reference import is_external
 from moorage.keystone.importing.host_files import DomainFile, HostFiles
 from moorage.keystone.importing.ldap import certificates_in
 from moorage.keystone.importing.result import Imported
+from moorage.keystone.roles.assignments import Assignment
 from moorage.keystone.types.project import KIND as PROJECT
+from moorage.process.files import MEDIUM_FILE, read_limited
 from moorage.runtime.manifests.files import Manifest, text_of
 from moorage.runtime.pruning import KEPT_NAMESPACE
 

@@ -18,11 +18,11 @@ from moorage.cinder.types.service import Cinder
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.meta import JsonObject, Key
 from moorage.core.published import published_address
-from moorage.files import MEDIUM_FILE, FileTooLarge, create_directory, read_failure, read_limited, write_atomic
 from moorage.keystone.types.service import Keystone
 from moorage.kube.client import Client
 from moorage.kube.errors import Forbidden, NotFound
 from moorage.kube.resources import SECRETS, SERVICES
+from moorage.process.files import MEDIUM_FILE, FileTooLarge, create_directory, read_failure, read_limited, write_atomic
 
 CLOUD = "moorage"
 _OVERRIDES = {"identity": "identity_endpoint_override", "block-storage": "block_storage_endpoint_override"}

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from moorage.core.errors import ExternalError, StorageError
-from moorage.files import create_directory
+from moorage.process.files import create_directory
 
 LOCK = "lock"
 

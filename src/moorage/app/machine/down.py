@@ -10,8 +10,8 @@ from pathlib import Path
 from moorage.app.machine.data_lock import LOCK, DataInUse, data_flag, lock_data
 from moorage.app.machine.state import State, holder_of, running_machines
 from moorage.core.errors import ExternalError, RefusedError
-from moorage.linux import pidfd_open, pidfd_send_signal
 from moorage.node.pods.orphans import live_runs, stop_orphans
+from moorage.process.linux import pidfd_open, pidfd_send_signal
 
 
 def stop_machine(data: Path, timeout: float) -> bool:

@@ -17,10 +17,10 @@ from moorage.app.machine.cached_images import image_age
 from moorage.app.machine.run import IMAGES
 from moorage.core.durations import format_age
 from moorage.core.errors import ExternalError, MoorageError
-from moorage.linux import check_calls
 from moorage.node.images.recipe import LoadedRecipe, load
 from moorage.node.images.sources import MissingKeyring, debian_sources
 from moorage.node.images.store import default_cache, find_recipe, runs_replaced_build
+from moorage.process.linux import check_calls
 
 _KEYSTONE = "moorage/keystone:30.0.0-trixie"
 _WITH_CINDER = (_KEYSTONE, "moorage/cinder", "moorage/mariadb:11.8", "moorage/rabbitmq:4.0")

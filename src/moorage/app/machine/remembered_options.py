@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 from moorage.core.errors import StorageError
 from moorage.core.meta import JsonObject, annotations_of, key_of
 from moorage.core.published import PUBLISHED
-from moorage.files import SMALL_FILE, FileTooLarge, read_failure, read_limited, write_if_changed
+from moorage.process.files import SMALL_FILE, FileTooLarge, read_failure, read_limited, write_if_changed
 
 type OptionValues = dict[str, list[str]]
 """The values of each option as on the command line, by its name without the leading dashes."""

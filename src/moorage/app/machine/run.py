@@ -41,12 +41,12 @@ from moorage.node.network.addresses import SERVICES, AddressesExhausted, Pool, c
 from moorage.node.network.publish import Publication
 from moorage.node.node import Node
 from moorage.node.options import NodeOptions
+from moorage.process.supervision import restarting, spawn
 from moorage.runtime import logs
 from moorage.runtime.install import user_roles, webhook_configurations
 from moorage.runtime.operator import Operator, Options
 from moorage.runtime.probes import INTERVAL
 from moorage.runtime.tasks import background
-from moorage.supervision import restarting, spawn
 
 _SERVICE = Path(keystone.__file__).parent / "service"
 _IMAGES = Path(__file__).parents[1] / "images"

@@ -9,6 +9,7 @@ from keystoneauth1 import exceptions
 from keystoneauth1.identity.v3 import Token
 from openstack.config.cloud_region import CloudRegion
 
+from moorage.console.progress import tracked
 from moorage.core.errors import RefusedError
 from moorage.delegation.admin.cloud import SERVICE_TYPE, Cloud
 from moorage.keystone.access.accounts import Account, Source
@@ -23,10 +24,9 @@ from moorage.keystone.offboarding.roles import read_roles
 from moorage.keystone.offboarding.search import Search, unknown_user
 from moorage.keystone.offboarding.service_accounts import has_bootstrap_roles, is_bootstrap_account
 from moorage.openstack.audit.findings import Gap
+from moorage.openstack.clouds.responses import Absent
 from moorage.openstack.identity.errors import Forbidden, NotFound
 from moorage.openstack.identity.requests import quoted
-from moorage.openstack.responses import Absent
-from moorage.progress import tracked
 
 from . import delegated
 

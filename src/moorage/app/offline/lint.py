@@ -293,7 +293,7 @@ def _user_id_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator
     backends = [item for item in admitted if item.object["spec"].get("mappings")]
     if not backends:
         return
-    from moorage.keystone.backend.settings.mappings.reusable_names import find_warnings
+    from moorage.keystone.backend_settings.mappings.reusable_names import find_warnings
     from moorage.keystone.types.backend import KIND
 
     places = {(item.kind, item.key): item for item in given}
@@ -308,7 +308,7 @@ def _kind_warnings(given: Sequence[Manifest]) -> Iterator[Finding]:
     keys = {kind: {item.key for item in given if item.kind == kind} for kind in ("Keystone", "ExternalKeystone")}
     if not (only_external := keys["ExternalKeystone"] - keys["Keystone"]):
         return
-    from moorage.keystone.backend.settings.reference import MISSING_KIND, is_external, keystone_key
+    from moorage.keystone.connection.reference import MISSING_KIND, is_external, keystone_key
 
     for item in given:
         if item.kind not in ("KeystoneIdentityBackend", "KeystoneProject") or is_external(item.object):
@@ -337,7 +337,7 @@ def _suspect_combinations(result: LintResult, stored: Sequence[JsonObject]) -> I
 
         yield from combinations.find_warnings(result.admitted)
     if any(value_at(obj, "spec", "policyOverrides", "configMapRef") for obj in result.admitted):
-        from moorage.openstack import policy
+        from moorage.openstack.config import policy
 
         yield from policy.config_map_warnings(result.admitted, result.others)
     if "PocketIDUserGroup" in kinds:

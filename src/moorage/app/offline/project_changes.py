@@ -9,8 +9,8 @@ from pydantic import ValidationError
 from moorage.apiserver.patch import merge_patch
 from moorage.app.review.declared import declared_roles
 from moorage.core.meta import Key, text_at
-from moorage.keystone.backend.settings.assignments import lost_roles_warnings
 from moorage.keystone.project.edits import replacement_warnings
+from moorage.keystone.roles.assignments import lost_roles_warnings
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.project import KIND as PROJECT
 from moorage.keystone.types.project import KeystoneProject, Quotas

@@ -9,7 +9,7 @@ from moorage.core.digest import concealed_digest
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, namespaced_key
 from moorage.core.redaction import redacted_file
-from moorage.files import LARGE_FILE, read_failure, read_limited
+from moorage.process.files import LARGE_FILE, read_failure, read_limited
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client

@@ -8,8 +8,8 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 
 from moorage.app.review.declared import DeclaredRole, declared_roles
 from moorage.core.meta import text_at
-from moorage.keystone.backend.settings.assignments import Assignment, Project
-from moorage.keystone.backend.settings.reference import is_external
+from moorage.keystone.connection.reference import is_external
+from moorage.keystone.roles.assignments import Assignment, Project
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.project import KIND as PROJECT
 from moorage.openstack.identity.names import folded

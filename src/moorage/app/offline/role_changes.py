@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from moorage.app.review.declared import DeclaredRole, declared_roles
 from moorage.core.meta import Key, text_at
-from moorage.keystone.backend.settings.assignments import Assignment
+from moorage.keystone.roles.assignments import Assignment
 from moorage.keystone.types.project import KIND as PROJECT
 from moorage.runtime.manifests.files import Manifest
 from moorage.runtime.manifests.offline import RoleChange

@@ -6,7 +6,7 @@ from typing import Final
 from urllib.parse import quote, unquote
 
 from moorage.core.errors import InputError
-from moorage.files import LARGE_FILE, read_failure, read_limited, write_if_changed
+from moorage.process.files import LARGE_FILE, read_failure, read_limited, write_if_changed
 
 _FOLDER: Final = ".discovery"
 _SUFFIX: Final = ".txt"

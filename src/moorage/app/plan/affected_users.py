@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.access.api import Api
-from moorage.keystone.backend.settings.compare.effects import Effect
+from moorage.keystone.backend_settings.compare.effects import Effect
 from moorage.keystone.review.collect import read_holders, read_structure
 from moorage.keystone.review.comparison import compare
 from moorage.keystone.review.facts import Facts

@@ -16,7 +16,7 @@ from moorage.core.addresses import Network
 from moorage.core.errors import InputError
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of, text_at
-from moorage.keystone.backend.settings.reference import is_external, keystone_key
+from moorage.keystone.connection.reference import is_external, keystone_key
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.project import KIND as PROJECT
 from moorage.keystone.types.service import KIND as KEYSTONE

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from moorage.app.export.current.deployment import Deployment
-from moorage.keystone.backend.settings.ldap.defaults import connection_defaults
+from moorage.keystone.backend_settings.ldap.defaults import connection_defaults
 from moorage.runtime.manifests.files import Note
 
 from . import other_writers

@@ -10,9 +10,9 @@ from moorage.core.addresses import Network
 from moorage.core.meta import JsonObject, Key, key_of, text_at
 from moorage.core.timestamps import format_timestamp
 from moorage.keystone.backend.decide import AnyState
-from moorage.keystone.backend.delivery.observe_files import VOLUMES
-from moorage.keystone.backend.render import Projected
-from moorage.keystone.backend.settings.render_inputs import STAND_IN
+from moorage.keystone.backend_settings.render import Projected
+from moorage.keystone.backend_settings.render_inputs import STAND_IN
+from moorage.keystone.delivery.observe_files import VOLUMES
 from moorage.keystone.key_pair import generate_pair
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import DOMAINS_SUFFIX

@@ -5,10 +5,10 @@ from typing import TYPE_CHECKING, Final
 
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of, text_at
-from moorage.keystone.backend.settings.assignments import Assignment
-from moorage.keystone.backend.settings.project_roles import roles_for
 from moorage.keystone.project.edits import edit_warnings, replacement_warnings
 from moorage.keystone.project.preview import deletion_effect, is_only_released
+from moorage.keystone.roles.assignments import Assignment
+from moorage.keystone.roles.project_roles import roles_for
 from moorage.keystone.types.project import KIND as PROJECT
 from moorage.openstack.identity.access import scope_in
 from moorage.openstack.identity.errors import IdentityError

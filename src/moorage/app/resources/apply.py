@@ -8,14 +8,14 @@ from moorage.app.connection.cluster import FIELD_MANAGER, Located, locate, witho
 from moorage.app.connection.selection import Named
 from moorage.app.offline.lint import lint_manifests
 from moorage.app.resources.apply_ownership import prepare, removes_fields
-from moorage.bulk import bulk
+from moorage.console.bulk import bulk
+from moorage.console.progress import tracked
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.core.secret_data import as_stored
 from moorage.kube.client import Client
 from moorage.kube.errors import BadRequest, Forbidden, Invalid, NotFound
 from moorage.kube.resources import CRDS, NAMESPACES, SECRETS
-from moorage.progress import tracked
 from moorage.runtime.field_ownership import LAST_APPLIED
 from moorage.runtime.manifests.files import Manifest
 from moorage.runtime.manifests.offline import kinds_in

@@ -18,10 +18,10 @@ from moorage.app.resources.deletion_effects import (
 )
 from moorage.app.resources.status import state_of, states
 from moorage.app.wait.watch import until
-from moorage.batch import Batch
-from moorage.bulk import bulk
 from moorage.cinder.indices import parent_key
 from moorage.cinder.workload import empty_check
+from moorage.console.batch import Batch
+from moorage.console.bulk import bulk
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of, is_forced
 from moorage.core.errors import RefusedError
 from moorage.core.listing import join_limited

@@ -12,7 +12,7 @@ from moorage.app.wait.watch import objects, retrying
 from moorage.core import selectors
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of, status_of, text_at
-from moorage.keystone.backend.settings.reference import is_external
+from moorage.keystone.connection.reference import is_external
 from moorage.kube.client import Client
 from moorage.kube.errors import ApiError, ConnectionFailed, Forbidden
 from moorage.kube.resources import DEPLOYMENTS, JOBS, PODS, STATEFUL_SETS

@@ -12,10 +12,10 @@ from moorage.app.connection.selection import Named, read
 from moorage.app.resources.apply_ownership import has_manifest
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.masked_text import refuse_masked
-from moorage.files import SMALL_FILE, FileTooLarge, read_failure, read_limited
 from moorage.kube.client import Client
 from moorage.kube.errors import AlreadyExists, NotFound
 from moorage.kube.resources import NAMESPACES
+from moorage.process.files import SMALL_FILE, FileTooLarge, read_failure, read_limited
 
 
 def read_values(files: Sequence[str], literals: Sequence[str]) -> dict[str, str]:

@@ -10,7 +10,7 @@ from moorage.cinder.types.backup_backend import KIND as BACKUP_BACKEND
 from moorage.cinder.workload.names import backend_label, bounded
 from moorage.core.meta import JsonObject, Key, key_of, owners_of, status_of, text_at, value_at
 from moorage.core.redaction import without_credentials
-from moorage.keystone.backend.settings.reference import EXTERNAL_KEYSTONES, is_external, keystone_key
+from moorage.keystone.connection.reference import EXTERNAL_KEYSTONES, is_external, keystone_key
 from moorage.keystone.service.keys.retention import keystones_named_by, retention_of
 from moorage.keystone.types.backend import KIND as IDENTITY_BACKEND
 from moorage.kube import resources

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from pydantic import ValidationError
 
 from moorage.core.meta import Key
-from moorage.keystone.backend.settings.assignments import Assignment, Project, assignments_with_paths
+from moorage.keystone.roles.assignments import Assignment, Project, assignments_with_paths
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.project import KIND as PROJECT
 from moorage.runtime.manifests.files import Manifest

@@ -10,7 +10,7 @@ from moorage.http.client import Call
 from moorage.http.endpoint import Response
 from moorage.http.errors import ConnectError
 from moorage.keystone.access.api import Api
-from moorage.openstack.cloud_errors import cause_of
+from moorage.openstack.clouds.cloud_errors import cause_of
 
 
 class Cloud(Reader):

@@ -26,8 +26,8 @@ from moorage.core.errors import InputError
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject, Key, annotations_of, is_terminating, key_of
 from moorage.core.yamltext import Unreadable, load_all
-from moorage.keystone.backend.render import secret_names
-from moorage.keystone.backend.settings.project_roles import backends_of
+from moorage.keystone.backend_settings.render import secret_names
+from moorage.keystone.roles.project_roles import backends_of
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.keystone.types.project import KIND as PROJECT

@@ -17,10 +17,10 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from moorage.core.digest import json_digest
 from moorage.core.errors import ExternalError, InputError, StorageError
-from moorage.files import LARGE_FILE, append_durably, read_limited, write_atomic
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.keystone.types.project import KIND as PROJECT
+from moorage.process.files import LARGE_FILE, append_durably, read_limited, write_atomic
 
 FORMAT: Final = 1
 _RESTORE: Final = "It was left as it is. Restore the latest copy, or move it away to start a new state"

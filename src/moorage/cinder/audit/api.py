@@ -11,7 +11,7 @@ from openstack.config.cloud_region import CloudRegion
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.core.remote_errors import RemoteError
-from moorage.openstack.cloud_session import CloudSession, json_of
+from moorage.openstack.clouds.cloud_session import CloudSession, json_of
 from moorage.openstack.identity.errors import NotFound
 from moorage.openstack.identity.judging import content_of
 

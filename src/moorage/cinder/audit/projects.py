@@ -6,7 +6,7 @@ from urllib.parse import quote
 
 from moorage.core.meta import JsonObject
 from moorage.openstack.audit.findings import Finding, Repair
-from moorage.openstack.cloud_session import CloudSession, json_of
+from moorage.openstack.clouds.cloud_session import CloudSession, json_of
 from moorage.openstack.identity.errors import NotFound
 from moorage.openstack.identity.judging import content_of
 from moorage.openstack.identity.paging import read_list

@@ -11,7 +11,7 @@ from moorage.cinder.types.backend import KIND, CinderBackend, CinderBackendSpec
 from moorage.cinder.validation import check_options, check_storage, cinder_of
 from moorage.core.edits import held_warnings
 from moorage.core.meta import JsonObject, value_at
-from moorage.openstack.options import check_option, is_stored
+from moorage.openstack.config.options import check_option, is_stored
 from moorage.runtime.validation import with_defaults
 from moorage.schema.fielderror import FieldError, forbidden, invalid
 from moorage.schema.review import Admission, Finding, Review, Verdict, to_verdict

@@ -10,9 +10,9 @@ from moorage.cinder.workload.diagnosis import PodReport
 from moorage.cinder.workload.empty_check import EMPTY_CHECK
 from moorage.cinder.workload.names import removal_annotation, removal_job
 from moorage.core.conditions import false
-from moorage.openstack import jobs
 from moorage.openstack.kinds import DEPLOYMENT, JOB
 from moorage.openstack.trial.run import Run
+from moorage.openstack.workloads import jobs
 from moorage.runtime import children
 from moorage.runtime.context import ReconcileContext
 

@@ -6,8 +6,8 @@ from moorage.cinder.types.service import Cinder
 from moorage.core.meta import JsonObject, is_terminating, value_at
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.secret_data import secret_data
-from moorage.openstack.jobs import job_state
 from moorage.openstack.kinds import DEPLOYMENT, SECRET
+from moorage.openstack.workloads.jobs import job_state
 from moorage.render.bundle import Bundle
 from moorage.runtime.children import Ensure, Project, Remove
 from moorage.runtime.projection import KEEP, replaced, rolled_out

@@ -14,9 +14,9 @@ from moorage.cinder.workload.empty_check import Removal
 from moorage.core.edits import is_forced
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Outcome, Waiting
-from moorage.openstack.jobs import job_state
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
 from moorage.openstack.trial.run import leftover
+from moorage.openstack.workloads.jobs import job_state
 from moorage.runtime.children import Create, Remove
 from moorage.runtime.spec import Event, Finalized
 

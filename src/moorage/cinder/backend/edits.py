@@ -7,7 +7,7 @@ from moorage.cinder.types.backend import CinderBackendSpec
 from moorage.cinder.types.ceph import CephPool
 from moorage.core.edits import Edit
 from moorage.core.meta import JsonObject, value_at
-from moorage.openstack.lost_lines import Kept, lost_options
+from moorage.openstack.config.lost_lines import Kept, lost_options
 
 BACKEND_SECTION: Final = "backend_defaults"
 """The section of cinder.conf that takes the same options as a backend's own."""

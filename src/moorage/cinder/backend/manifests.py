@@ -18,7 +18,7 @@ from moorage.core.digest import json_digest
 from moorage.core.exclusive_pods import add_exclusion
 from moorage.core.meta import JsonObject
 from moorage.openstack.kinds import JOB
-from moorage.openstack.pods import SECRET_MODE, Volume, secret_volume
+from moorage.openstack.workloads.pods import SECRET_MODE, Volume, secret_volume
 from moorage.render.bundle import Bundle
 
 from .render import BACKEND_DIR, OVERLAY_DIR

@@ -11,8 +11,8 @@ from moorage.cinder.validation import OPTION_NAME
 from moorage.cinder.workload import names
 from moorage.cinder.workload.exports import MOUNT_BASE
 from moorage.core.secret import SecretText
-from moorage.openstack.lost_lines import Kept, Lines
-from moorage.openstack.options import allowed, unreadable
+from moorage.openstack.config.lost_lines import Kept, Lines
+from moorage.openstack.config.options import allowed, unreadable
 from moorage.render.bundle import Bundle
 from moorage.render.ini import UnsafeValue, encode, read_ini, render_ini
 

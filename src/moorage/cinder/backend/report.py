@@ -21,7 +21,7 @@ from moorage.core.meta import JsonObject, status_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled
 from moorage.core.remote_errors import redact
 from moorage.core.timestamps import format_timestamp
-from moorage.openstack.workloads import rollout_progress
+from moorage.openstack.workloads.manifests import rollout_progress
 from moorage.render.bundle import Bundle
 from moorage.runtime.clusters.placement import UNAVAILABLE
 from moorage.runtime.projection import rolled_out

@@ -18,10 +18,10 @@ from moorage.cinder.workload.diagnosis import AppliedTypes
 from moorage.core.conditions import Condition, false, true
 from moorage.core.digest import json_digest
 from moorage.core.meta import JsonObject, text_at
-from moorage.openstack import jobs
 from moorage.openstack.kinds import JOB
 from moorage.openstack.trial.job import trial_job
 from moorage.openstack.trial.run import Run
+from moorage.openstack.workloads import jobs
 from moorage.runtime.children import Create, Remove
 
 VOLUME_TYPES: Final = "volume-types"

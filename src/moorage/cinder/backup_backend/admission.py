@@ -13,7 +13,7 @@ from moorage.cinder.types.backup_backend import KIND, CinderBackupBackendSpec
 from moorage.cinder.validation import check_options, check_storage, cinder_of
 from moorage.core.edits import Edit
 from moorage.core.meta import is_terminating, text_at, value_at
-from moorage.openstack.options import check_option, is_stored
+from moorage.openstack.config.options import check_option, is_stored
 from moorage.runtime.validation import with_defaults
 from moorage.schema.fielderror import invalid
 from moorage.schema.review import Admission, Finding, Review, Verdict, to_verdict

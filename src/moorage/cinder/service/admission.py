@@ -20,7 +20,7 @@ from moorage.core.names import dns1035_label
 from moorage.core.spelling import did_you_mean
 from moorage.core.urls import url_fault, without_user
 from moorage.openstack import validation
-from moorage.openstack.policy import override_warnings
+from moorage.openstack.config.policy import override_warnings
 from moorage.openstack.releases import release_of_tag
 from moorage.openstack.types import Deployment
 from moorage.schema.fielderror import FieldError, forbidden, invalid

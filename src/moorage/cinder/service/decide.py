@@ -30,15 +30,16 @@ from moorage.core.edits import CHANGE_HELD_BACK, HeldChange
 from moorage.core.meta import JsonObject, is_terminating, text_at
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.secret_data import SecretFault
-from moorage.openstack import releases, workloads
+from moorage.openstack import releases
+from moorage.openstack.config.lost_lines import lost_network_policy
 from moorage.openstack.external.autoscaling import autoscaled
 from moorage.openstack.external.rules import feature_problem, feature_rule, is_autoscaled, prerequisite
-from moorage.openstack.jobs import RETRY_SECONDS, JobReasons, job_state
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, PDB, SECRET, SERVICE
-from moorage.openstack.lost_lines import lost_network_policy
-from moorage.openstack.pods import API
 from moorage.openstack.trial.run import leftover
-from moorage.openstack.workloads import HEALTHY_FOR, api_problem
+from moorage.openstack.workloads import manifests as workloads
+from moorage.openstack.workloads.jobs import RETRY_SECONDS, JobReasons, job_state
+from moorage.openstack.workloads.manifests import HEALTHY_FOR, api_problem
+from moorage.openstack.workloads.pods import API
 from moorage.runtime.children import Ensure, Project, Prune, Remove
 from moorage.runtime.failures.pod_failures import with_rollout_causes
 from moorage.runtime.pipeline import NOT_APPLICABLE, Groups, Rule, Satisfied, next_decision

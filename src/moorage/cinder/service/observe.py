@@ -45,19 +45,19 @@ from moorage.core.edits import is_forced
 from moorage.core.meta import JsonObject, Key, controlled_by, is_terminating, status_of, text_at
 from moorage.core.secret_data import secret_data
 from moorage.kube.errors import Forbidden
-from moorage.openstack import jobs
 from moorage.openstack.adoption.job import SUFFIX as DB_CHECK
 from moorage.openstack.adoption.job import findings
-from moorage.openstack.database import CONNECTION_SECRET
-from moorage.openstack.database_cluster import observe_cluster
+from moorage.openstack.database.connection import CONNECTION_SECRET
 from moorage.openstack.external.clusters import messaging_feature
 from moorage.openstack.external.feature import Feature
 from moorage.openstack.external.observe import observe_features
 from moorage.openstack.external.rules import common_features, referenced
 from moorage.openstack.external.vertical_autoscaling import vertical_feature
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, SECRET
+from moorage.openstack.trial.database_cluster import observe_cluster
 from moorage.openstack.trial.decide import in_effect_suffix, trial_suffix
 from moorage.openstack.trial.results import reported_results
+from moorage.openstack.workloads import jobs
 from moorage.runtime.children import Remove
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.failures.pod_failures import SERVING, job_name

@@ -15,9 +15,9 @@ from moorage.cinder.workload.scripts import scripts_bundle
 from moorage.core.edits import HeldChange
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Stalled, Waiting
+from moorage.openstack.config.lost_lines import Lines
+from moorage.openstack.config.oslo import ConfigFault
 from moorage.openstack.kinds import CONFIG_MAP, SECRET
-from moorage.openstack.lost_lines import Lines
-from moorage.openstack.oslo import ConfigFault
 from moorage.openstack.trial.connection import Unusable
 from moorage.openstack.trial.decide import in_effect_suffix
 from moorage.render.bundle import Bundle

@@ -30,8 +30,8 @@ from moorage.core.health import Check, health_status
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Outcome
 from moorage.core.secret_data import SecretFault
-from moorage.openstack import policy
 from moorage.openstack.adoption.decide import REASON as EXISTING_DATABASE
+from moorage.openstack.config import policy
 from moorage.openstack.external import rules as features
 from moorage.openstack.kinds import DEPLOYMENT
 from moorage.openstack.trial.decide import REASONS as TRIAL_REASONS

@@ -27,12 +27,12 @@ from moorage.core.secret_data import SecretFault
 from moorage.openstack.adoption.job import Findings
 from moorage.openstack.external.feature import Feature, Observed
 from moorage.openstack.external.rules import FeatureStep
-from moorage.openstack.jobs import JobReasons, next_step
 from moorage.openstack.kinds import DEPLOYMENT, JOB
 from moorage.openstack.trial.database import is_move
 from moorage.openstack.trial.results import Results
 from moorage.openstack.trial.run import Run
 from moorage.openstack.types import Image
+from moorage.openstack.workloads.jobs import JobReasons, next_step
 from moorage.runtime.children import ChildAction, Create, Prune, Refusal, Remove
 from moorage.runtime.pipeline import Satisfied
 

@@ -4,7 +4,7 @@ from typing import Annotated, ClassVar, Final, Literal
 
 from moorage.core.cluster_domain import service_host
 from moorage.core.meta import JsonObject, status_of, text_at
-from moorage.openstack.addresses import resolve_cache, resolve_database
+from moorage.openstack.external.addresses import resolve_cache, resolve_database
 from moorage.openstack.profile import ServiceInstance, ServiceProfile
 from moorage.openstack.types import (
     Autoscaling,

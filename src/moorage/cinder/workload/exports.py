@@ -7,7 +7,7 @@ from typing import Final
 from moorage.cinder.types.backend import Nfs
 from moorage.cinder.types.service import PROFILE
 from moorage.core.meta import JsonObject
-from moorage.openstack.pods import Volume
+from moorage.openstack.workloads.pods import Volume
 
 from . import pods
 from .monitor import MOUNT_ERROR, MOUNT_STATUS, sidecar

@@ -8,12 +8,12 @@ from moorage.core.meta import JsonObject, Key, controlled_by
 from moorage.core.remote_errors import redact
 from moorage.core.secret_data import secret_data
 from moorage.kube.errors import Forbidden
-from moorage.openstack.database import CONNECTION_SECRET
-from moorage.openstack.jobs import unfinished_jobs
+from moorage.openstack.database.connection import CONNECTION_SECRET
 from moorage.openstack.kinds import POD, SECRET
 from moorage.openstack.profile import ServiceInstance
 from moorage.openstack.trial.results import reported_results
 from moorage.openstack.trial.run import Run
+from moorage.openstack.workloads.jobs import unfinished_jobs
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.failures.workload_failures import workload_failures
 

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from moorage.cinder.scripts.patches.memory_guards import CONVERSIONS_VARIABLE, DEFAULT_CONVERSIONS
 from moorage.cinder.types.service import Cinder
 from moorage.core.meta import JsonObject
-from moorage.openstack.options import normalized
+from moorage.openstack.config.options import normalized
 from moorage.openstack.types import Deployment
 from moorage.openstack.validation import memory_limit_mib
 

@@ -6,9 +6,9 @@ from typing import Final
 
 from moorage.cinder.types.ceph import CephPool
 from moorage.core.meta import JsonObject
-from moorage.openstack.database import connection_env
-from moorage.openstack.pods import SECURITY_CONTEXT, Volume, database_tls_volumes
+from moorage.openstack.database.connection import connection_env
 from moorage.openstack.profile import ServiceInstance
+from moorage.openstack.workloads.pods import SECURITY_CONTEXT, Volume, database_tls_volumes
 
 from . import pods
 from .baseline import Baseline

@@ -9,11 +9,11 @@ from typing import Final
 from moorage.cinder.types.service import PROFILE, Cinder
 from moorage.core.expansion import literal
 from moorage.core.meta import JsonObject
-from moorage.openstack import pods, workloads
-from moorage.openstack.database import connection_env
-from moorage.openstack.pods import TMP, Volume
+from moorage.openstack.database.connection import connection_env
 from moorage.openstack.profile import ServiceInstance
 from moorage.openstack.types import Deployment, Resources
+from moorage.openstack.workloads import manifests, pods
+from moorage.openstack.workloads.pods import TMP, Volume
 
 from .baseline import ANNOTATION, Baseline
 
@@ -131,7 +131,7 @@ def deployment(
     replicas: int = 1,
     strategy: JsonObject | None = RECREATE,
 ) -> JsonObject:
-    manifest = workloads.deployment(instance, template, replicas, strategy, component=component)
+    manifest = manifests.deployment(instance, template, replicas, strategy, component=component)
     manifest["metadata"]["annotations"] = {ANNOTATION: baseline.annotation}
     return manifest
 

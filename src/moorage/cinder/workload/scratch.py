@@ -5,7 +5,7 @@ from pathlib import PurePosixPath
 from typing import Final
 
 from moorage.cinder.types.service import PROFILE, Cinder
-from moorage.openstack.pods import TMP, Volume
+from moorage.openstack.workloads.pods import TMP, Volume
 
 CONVERSION_DIR: Final = f"{PROFILE.state_dir}/conversion"
 """Cinder's default for `image_conversion_dir`."""

@@ -19,11 +19,11 @@ from moorage.core.edits import CHANGE_HELD_BACK, HeldChange
 from moorage.core.gate import Decision, decide
 from moorage.core.health import Result
 from moorage.core.meta import JsonObject
-from moorage.openstack.pods import manage_template, secret_volume
 from moorage.openstack.trial.job import on_service_nodes, trial_job
 from moorage.openstack.trial.results import Outcome
 from moorage.openstack.trial.run import Run
 from moorage.openstack.types import Deployment
+from moorage.openstack.workloads.pods import manage_template, secret_volume
 from moorage.runtime.children import Create, Remove
 from moorage.schema.model import Resource
 from moorage.schema.status import GatedStatus, stored_rejection

@@ -35,7 +35,7 @@ def open_collector(os_cloud: str | None, stuck_after: str, *, quiet: bool) -> It
     from moorage.cinder.audit.api import VolumeApi
     from moorage.cinder.audit.collect import Collector
     from moorage.cinder.audit.snapshot import Client, Snapshot
-    from moorage.openstack.clouds import open_cloud
+    from moorage.openstack.clouds.credentials import open_cloud
 
     def show_progress(line: str) -> None:
         if not quiet:

@@ -15,9 +15,9 @@ import click
 from moorage.cli import completers
 from moorage.cli.options import output_option
 from moorage.cli.output import print_warning
+from moorage.console.progress import tracked
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
-from moorage.progress import tracked
 
 from .options import config_option, names_option
 

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from moorage import progress
 from moorage.cli.options import output_option, stacked
 from moorage.cli.output import confirm, print_note, print_stderr, print_warning
+from moorage.console import progress
 from moorage.core.errors import MoorageError, RefusedError
 from moorage.core.meta import JsonObject
 
@@ -251,7 +251,7 @@ def _delete_matches(cloud: Cloud, query: JsonObject, *, is_confirmed: bool) -> N
 
 def _delete_listed(cloud: Cloud, grants: Sequence[JsonObject]) -> None:
     from moorage.delegation.admin.cloud import bulk_requests
-    from moorage.openstack.responses import Absent
+    from moorage.openstack.clouds.responses import Absent
 
     revoked = []
     with bulk_requests("grants were not revoked", "revoking grants") as batch:

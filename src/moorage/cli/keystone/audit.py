@@ -100,7 +100,7 @@ def command(
     from moorage.keystone.audit.collect import collect
     from moorage.openstack.audit.findings import Gap, failure_of
     from moorage.openstack.audit.report import AuditReport
-    from moorage.openstack.clouds import open_cloud
+    from moorage.openstack.clouds.credentials import open_cloud
 
     check_names({"--keystone": keystone, "--namespace": namespace})
     if keystone_version is not None:

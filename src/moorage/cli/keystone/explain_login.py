@@ -117,7 +117,7 @@ def _manifest_source(paths: tuple[str, ...], state: Path | None, os_cloud: str |
     from moorage.app.keystone.explain_manifests import ManifestSource
     from moorage.app.state.cloud import Cloud
     from moorage.app.state.declare import Request
-    from moorage.openstack.clouds import open_cloud
+    from moorage.openstack.clouds.credentials import open_cloud
 
     manifests = read_manifests(paths, Target(None, None, namespace)).manifests
     region = click.get_current_context().with_resource(open_cloud(os_cloud or os.environ.get("OS_CLOUD")))

@@ -50,7 +50,7 @@ def command(
         from moorage.app.keystone.import_projects.read import read_projects
         from moorage.app.offline.new_files import create_files
         from moorage.core.yamlwrite import dump_all
-        from moorage.openstack.clouds import open_cloud
+        from moorage.openstack.clouds.credentials import open_cloud
         from moorage.runtime.manifests import files as manifest_files
 
     given = manifest_files.read(filenames)

@@ -38,7 +38,7 @@ def command(
     """
     from moorage.app.offboarding.run import Offboarding
     from moorage.keystone.offboarding.decide import has_changes
-    from moorage.openstack.clouds import open_cloud
+    from moorage.openstack.clouds.credentials import open_cloud
 
     as_json = output is Output.json
     with open_cloud(os_cloud) as region:

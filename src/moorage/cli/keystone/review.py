@@ -49,7 +49,7 @@ def command(
     from moorage.app.review.stored import read_review
     from moorage.keystone.review.model import Filters
     from moorage.openstack.audit.findings import failure_of
-    from moorage.openstack.clouds import open_cloud
+    from moorage.openstack.clouds.credentials import open_cloud
 
     earlier = read_review(old) if old else None
     manifests = read_manifests(filenames, Target(None, None, "default")).manifests if filenames else []

@@ -17,7 +17,7 @@ from moorage.core.meta import JsonObject
 from moorage.delegation.clients.models import SERVICE_GRANT
 from moorage.delegation.models import utcnow
 from moorage.http.tls import client_context, load_client_certificate
-from moorage.openstack.session_tls import use_tls_policy
+from moorage.openstack.clouds.session_tls import use_tls_policy
 
 from .cloud import Cloud
 from .service_checks import NAME_OWN_TYPE, Check, Verdict

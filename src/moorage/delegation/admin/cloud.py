@@ -11,14 +11,14 @@ from keystoneauth1.discover import EndpointData
 from keystoneauth1.identity import BaseIdentityPlugin
 from openstack.config.cloud_region import CloudRegion
 
-from moorage.batch import Batch
-from moorage.bulk import bulk
+from moorage.console.batch import Batch
+from moorage.console.bulk import bulk
 from moorage.core.errors import InputError, TransportError
 from moorage.core.meta import JsonObject
-from moorage.openstack.cloud_errors import translate
-from moorage.openstack.clouds import open_cloud
+from moorage.openstack.clouds.cloud_errors import translate
+from moorage.openstack.clouds.credentials import open_cloud
+from moorage.openstack.clouds.responses import absent_at_heat, absent_at_keystone, send
 from moorage.openstack.identity.requests import quoted
-from moorage.openstack.responses import absent_at_heat, absent_at_keystone, send
 
 from .lookup import Lookup, Unknown, Unresolved, looks_like_id, only_match
 from .service_checks import Reply, log_in, read

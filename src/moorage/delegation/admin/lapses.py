@@ -8,7 +8,7 @@ from moorage.core.meta import JsonObject
 from moorage.delegation.grants.federation import find_lapse
 from moorage.delegation.grants.models import Lapse
 from moorage.delegation.identity.models import Membership, RoleAssignment, role_sources
-from moorage.openstack.responses import Absent
+from moorage.openstack.clouds.responses import Absent
 
 from .cloud import Cloud
 

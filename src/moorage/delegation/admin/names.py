@@ -8,7 +8,7 @@ from keystoneauth1 import exceptions
 
 from moorage.core.errors import MoorageError
 from moorage.core.meta import JsonObject
-from moorage.openstack.responses import Absent
+from moorage.openstack.clouds.responses import Absent
 
 if TYPE_CHECKING:
     from .cloud import Cloud

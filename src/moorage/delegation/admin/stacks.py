@@ -5,12 +5,12 @@ from collections.abc import Sequence
 from contextlib import suppress
 from functools import cache, partial
 
-from moorage.batch import Batch
+from moorage.console.batch import Batch
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.delegation.grants.models import Lapse
 from moorage.delegation.roles import Ceiling
-from moorage.openstack.responses import Absent
+from moorage.openstack.clouds.responses import Absent
 
 from .cloud import Cloud
 from .heat_templates import Finding, needs_trust

@@ -5,11 +5,11 @@ from contextlib import suppress
 from datetime import datetime, timedelta
 from functools import cache, partial
 
-from moorage.batch import Batch
+from moorage.console.batch import Batch
 from moorage.core.errors import TransportError
 from moorage.core.meta import JsonObject
 from moorage.delegation.models import utcnow
-from moorage.openstack.responses import Absent
+from moorage.openstack.clouds.responses import Absent
 
 from .ceiling import ceiling_of_service
 from .cloud import Cloud

@@ -15,7 +15,7 @@ from pydantic import BaseModel, ValidationError
 
 from moorage.core.errors import RefusedError
 from moorage.delegation.store.base import Store, read_values
-from moorage.files import write_if_changed
+from moorage.process.files import write_if_changed
 
 from .index import locked
 

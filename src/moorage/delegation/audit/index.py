@@ -15,7 +15,7 @@ from datetime import date, datetime
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from moorage.files import write_atomic
+from moorage.process.files import write_atomic
 
 INDEX_NAME: Final = ".index"
 """Hidden, so that the patterns of logrotate and log shippers do not match it."""

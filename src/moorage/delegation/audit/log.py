@@ -28,7 +28,7 @@ from moorage.delegation.batching import Batcher
 from moorage.delegation.errors import ApiError, Unavailable
 from moorage.delegation.models import utcnow
 from moorage.delegation.store.base import Store, Transaction, transact
-from moorage.files import create_directory, sync_directory
+from moorage.process.files import create_directory, sync_directory
 
 from . import index
 from .events import Event, Outcome, to_cadf

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Final
 
 from moorage.delegation import disk
-from moorage.files import sync_directory
+from moorage.process.files import sync_directory
 
 from . import index
 from .files import DRAFTS, MIDNIGHT_MARGIN

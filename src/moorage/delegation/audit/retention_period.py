@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from moorage.delegation.config import DEFAULT_AUDIT_RETENTION_DAYS, DelegationOptions
-from moorage.files import write_atomic
+from moorage.process.files import write_atomic
 
 from .index import INDEX_NAME
 

@@ -11,7 +11,7 @@ from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.delegation.errors import Unavailable, forbidden
 from moorage.delegation.identity.caller import AuthType, Caller
-from moorage.files import MEDIUM_FILE, FileTooLarge, read_failure, read_limited_text
+from moorage.process.files import MEDIUM_FILE, FileTooLarge, read_failure, read_limited_text
 
 from .rules import ACTIONS, BUILDING_BLOCKS, credentials, without_empty
 

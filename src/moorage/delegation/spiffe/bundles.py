@@ -24,7 +24,7 @@ from moorage.core.errors import ExternalError, InputError, MoorageError
 from moorage.delegation.config import SpiffeOptions
 from moorage.delegation.errors import Unavailable, describe
 from moorage.http.tls import client_context
-from moorage.supervision import spawn
+from moorage.process.supervision import spawn
 
 from .ids import SpiffeId, matches, parse_id, parse_pattern
 

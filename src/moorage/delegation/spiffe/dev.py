@@ -19,8 +19,8 @@ from joserfc.errors import JoseError
 from joserfc.jwk import ECKey
 
 from moorage.core.errors import InputError
-from moorage.files import create_directory, write_atomic
 from moorage.http.certificates import general_name
+from moorage.process.files import create_directory, write_atomic
 
 _CA_LIFETIME: Final = timedelta(days=3650)
 _BACKDATE: Final = timedelta(minutes=5)

@@ -11,8 +11,8 @@ from cryptography import x509
 from moorage.core.errors import InputError
 from moorage.delegation.config import CertificateOptions
 from moorage.delegation.errors import invalid_client
-from moorage.files import MEDIUM_FILE, read_limited
-from moorage.linux import memfd_create
+from moorage.process.files import MEDIUM_FILE, read_limited
+from moorage.process.linux import memfd_create
 
 from .bundles import Bundle, TrustBundles, svid_id
 from .ids import SpiffeId

@@ -13,7 +13,7 @@ import orjson
 
 from moorage.core.errors import InputError
 from moorage.delegation.master_key import Key, MasterKey, key_id
-from moorage.files import write_atomic
+from moorage.process.files import write_atomic
 
 from .base import Entry, decode_key, encode_key
 from .opening import FORMAT

@@ -17,7 +17,7 @@ from moorage.core.errors import MoorageError, StorageError, TransportError
 from moorage.delegation import disk
 from moorage.delegation.config import Config
 from moorage.delegation.errors import Unavailable
-from moorage.supervision import spawn
+from moorage.process.supervision import spawn
 
 from .base import Entry, Store, Transaction
 

@@ -16,9 +16,9 @@ import structlog
 from moorage.core.errors import InputError
 from moorage.delegation.config import StorageOptions
 from moorage.delegation.errors import Unavailable
-from moorage.files import read_failure
 from moorage.http.tls import client_context, load_client_certificate
-from moorage.supervision import spawn
+from moorage.process.files import read_failure
+from moorage.process.supervision import spawn
 
 from .base import Entry, Transaction, decode_key, encode_key, key_range
 

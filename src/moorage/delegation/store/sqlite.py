@@ -12,7 +12,7 @@ from typing import Final, Self
 from moorage.core.errors import InputError, StorageError
 from moorage.delegation.batching import Batcher
 from moorage.delegation.errors import Unavailable
-from moorage.files import create_directory, sync_directory
+from moorage.process.files import create_directory, sync_directory
 
 from .base import Entry, Transaction, decode_key, encode_key, key_range
 from .sqlite_file import DatabaseFile

@@ -16,7 +16,7 @@ from moorage.delegation.errors import ApiError, Unavailable
 from moorage.http.endpoint import read_response
 from moorage.http.errors import HttpError, translate_errors
 from moorage.http.tls import client_context
-from moorage.supervision import spawn
+from moorage.process.supervision import spawn
 
 from .keys import load_key
 from .models import PublicKey

@@ -8,8 +8,8 @@ from openstack.config.cloud_region import CloudRegion
 from requests import Response
 
 from moorage.core.meta import JsonObject
-from moorage.openstack.cloud_session import CloudSession, is_absolute, json_of
-from moorage.openstack.clouds import ca_file
+from moorage.openstack.clouds.cloud_session import CloudSession, is_absolute, json_of
+from moorage.openstack.clouds.credentials import ca_file
 from moorage.openstack.identity.errors import Unreachable
 from moorage.openstack.identity.judging import (
     CONTROL_PATH,
@@ -19,8 +19,8 @@ from moorage.openstack.identity.judging import (
     is_own_error,
     may_hide_crash,
 )
+from moorage.openstack.identity.microversions import VERSION_HEADERS
 from moorage.openstack.identity.paging import Listing, read_list
-from moorage.openstack.microversions import VERSION_HEADERS
 
 _ANONYMOUS_TIMEOUT: Final = 20
 _UNKNOWN_PROTOCOL: Final = "/OS-FEDERATION/identity_providers/moorage-check/protocols/moorage-check/auth"

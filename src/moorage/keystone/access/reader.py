@@ -13,7 +13,7 @@ from moorage.core.errors import MoorageError, RefusedError
 from moorage.core.meta import JsonObject
 from moorage.keystone.mapping.direct_roles import role_holders
 from moorage.openstack.audit.findings import Gap
-from moorage.openstack.cloud_errors import translate
+from moorage.openstack.clouds.cloud_errors import translate
 from moorage.openstack.identity.errors import Forbidden, IdentityError, NotFound
 from moorage.openstack.identity.requests import member, quoted
 

@@ -5,8 +5,8 @@ from collections.abc import Collection
 
 from moorage.core.meta import JsonObject
 from moorage.core.yamlwrite import OneLine
-from moorage.keystone.backend.settings.assignments import Assignment, Project
 from moorage.keystone.importing.result import Imported
+from moorage.keystone.roles.assignments import Assignment, Project
 from moorage.keystone.types.federation import MAX_ROLE_ASSIGNMENTS
 from moorage.openstack.identity.directory import may_hide_groups
 

@@ -3,9 +3,9 @@
 from pydantic import ValidationError
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.settings.federation import user_ids
-from moorage.keystone.backend.settings.oidc.bearer import partial_logins
-from moorage.keystone.service.federation import claim_values
+from moorage.keystone.backend_settings.federation import user_ids
+from moorage.keystone.backend_settings.oidc.bearer import partial_logins
+from moorage.keystone.delivery.apache import claim_values
 from moorage.keystone.types.backend import Spec
 from moorage.keystone.types.federation import LONGEST_SECONDS, NO_AGE_LIMIT
 

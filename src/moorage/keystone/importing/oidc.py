@@ -5,7 +5,7 @@ from typing import Final
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.core.unfilled import MARKER, placeholder
-from moorage.keystone.service.federation import claim_values, token_age
+from moorage.keystone.delivery.apache import claim_values, token_age
 from moorage.keystone.types.federation import OidcEndpoints
 
 from . import kept_logins

@@ -10,8 +10,8 @@ from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.settings.federation.claim_names import SINGLE_VALUED
-from moorage.keystone.service.federation.claim_values import DELIMITER_START
+from moorage.keystone.backend_settings.federation.claim_names import SINGLE_VALUED
+from moorage.keystone.delivery.apache.claim_values import DELIMITER_START
 
 from .apache_file import Directive
 from .templates import is_template

@@ -8,17 +8,17 @@ from typing import Final, NamedTuple
 from moorage.core.meta import JsonObject
 from moorage.core.yamlwrite import OneLine
 from moorage.keystone.backend.reconcile.roles.project_entries import group_check
-from moorage.keystone.backend.settings.allowed_roles import AllowedRoles
 from moorage.keystone.project import markers
 from moorage.keystone.project.cloud import SHARED_FOR, Cloud
 from moorage.keystone.project.lookup import why_protected
 from moorage.keystone.project.services.quotas import read_defaults, read_quota
 from moorage.keystone.project.services.volume_types import read_types
+from moorage.keystone.roles.allowed_roles import AllowedRoles
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.project import Service
-from moorage.openstack.catalog import Endpoint
 from moorage.openstack.identity.access import scope_in
 from moorage.openstack.identity.administrators import CLOUD_WIDE_ROLES
+from moorage.openstack.identity.catalog import Endpoint
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.names import folded
 from moorage.openstack.identity.projects import Project

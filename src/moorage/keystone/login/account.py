@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from moorage.core.timestamps import format_timestamp
 from moorage.keystone.backend.clients.ldap.products import Product
-from moorage.keystone.backend.settings.ldap.disabled_accounts import ACCOUNT_CONTROL, ACCOUNT_LOCK
+from moorage.keystone.backend_settings.ldap.disabled_accounts import ACCOUNT_CONTROL, ACCOUNT_LOCK
 from moorage.keystone.inspection.reader import Entry
 
 from .steps import Reason, Step, failed, passed, unknown, warning

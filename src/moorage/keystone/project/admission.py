@@ -9,9 +9,9 @@ from pydantic import ValidationError
 from moorage.core.invisible import has_invisible
 from moorage.core.meta import JsonObject, key_of, text_at
 from moorage.core.spelling import did_you_mean
-from moorage.keystone.backend.settings.allowed_roles import AllowedRoles, is_cloud_wide
-from moorage.keystone.backend.settings.project_roles import declared_groups
-from moorage.keystone.backend.settings.reference import keystone_id, keystone_reference
+from moorage.keystone.connection.reference import keystone_id, keystone_reference
+from moorage.keystone.roles.allowed_roles import AllowedRoles, is_cloud_wide
+from moorage.keystone.roles.project_roles import declared_groups
 from moorage.keystone.types.project import KIND, MAX_NAME_LENGTH, KeystoneProject, Quotas, Spec
 from moorage.openstack.identity.administrators import RESERVED_PROJECTS
 from moorage.openstack.identity.names import folded

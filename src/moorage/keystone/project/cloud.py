@@ -11,10 +11,11 @@ from urllib.parse import urlsplit
 from moorage.core.cluster_domain import service_of
 from moorage.core.meta import JsonObject, is_terminating, key_of
 from moorage.http.client import Sender
-from moorage.keystone.backend.clients.caches import shared_cache
-from moorage.keystone.backend.clients.keystone import deployed, external
-from moorage.keystone.backend.clients.keystone.address import auth_url_fault
-from moorage.keystone.backend.settings.reference import (
+from moorage.keystone.connection import deployed, external
+from moorage.keystone.connection.address import auth_url_fault
+from moorage.keystone.connection.caches import shared_cache
+from moorage.keystone.connection.fault import Fault
+from moorage.keystone.connection.reference import (
     API_NOT_READY,
     NO_CREDENTIAL,
     NO_KEYSTONE,
@@ -23,10 +24,9 @@ from moorage.keystone.backend.settings.reference import (
     keystone_key,
     keystone_type,
 )
-from moorage.keystone.backend.settings.render_inputs import Fault
 from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.keystone.types.external import ExternalKeystone
-from moorage.openstack.catalog import Endpoint, in_use, read_catalog, request
+from moorage.openstack.identity.catalog import Endpoint, in_use, read_catalog, request
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import NotConnected, Unreachable
 from moorage.runtime.context import ReconcileContext

@@ -7,8 +7,8 @@ from moorage.core import conditions
 from moorage.core.health import health_of
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of
 from moorage.core.pause import is_paused
-from moorage.keystone.backend.clients.keystone.deployed import usability
-from moorage.keystone.backend.settings.reference import external_id, keystone_id, keystone_key, keystone_type
+from moorage.keystone.connection.deployed import usability
+from moorage.keystone.connection.reference import external_id, keystone_id, keystone_key, keystone_type
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.keystone.types.project import FINALIZER, KIND

@@ -5,8 +5,8 @@ from typing import Final
 from moorage.core.edits import HeldChange, is_forced
 from moorage.core.listing import join_limited
 from moorage.core.outcome import Outcome, Waiting
-from moorage.keystone.backend.settings.reference import NO_CREDENTIAL, NO_KEYSTONE
-from moorage.keystone.backend.settings.render_inputs import Fault
+from moorage.keystone.connection.fault import Fault
+from moorage.keystone.connection.reference import NO_CREDENTIAL, NO_KEYSTONE
 from moorage.runtime.spec import Event, Finalized
 
 from .decide_roles import held_removal, role_step

@@ -7,7 +7,7 @@ from moorage.core.digest import json_digest
 from moorage.core.edits import HeldChange
 from moorage.core.listing import join_limited
 from moorage.core.outcome import Waiting
-from moorage.keystone.backend.settings.project_roles import REQUEST_FAILED
+from moorage.keystone.roles.project_roles import REQUEST_FAILED
 
 from .members import Standing, TrackedRole
 from .services.decide import POLL, joined

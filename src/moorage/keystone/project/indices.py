@@ -3,7 +3,7 @@
 from typing import Final
 
 from moorage.core.meta import JsonObject, text_at
-from moorage.keystone.backend.settings.reference import keystone_id
+from moorage.keystone.connection.reference import keystone_id
 from moorage.keystone.types.project import KIND
 from moorage.runtime.spec import Index
 

@@ -10,8 +10,8 @@ from moorage.core import conditions
 from moorage.core.meta import JsonObject, key_of, text_at
 from moorage.core.outcome import Stalled, Waiting
 from moorage.core.reclaim import RECLAIM
-from moorage.keystone.backend.settings.project_roles import ALREADY_EXISTS, OTHER_INSTALLATION, UNDECIDED
-from moorage.keystone.backend.settings.reference import keystone_id
+from moorage.keystone.connection.reference import keystone_id
+from moorage.keystone.roles.project_roles import ALREADY_EXISTS, OTHER_INSTALLATION, UNDECIDED
 from moorage.keystone.types.project import KIND, PROJECT_READY, KeystoneProject
 from moorage.openstack.identity.access import scope_in
 from moorage.openstack.identity.administrators import RESERVED_PROJECTS

@@ -10,7 +10,7 @@ from itertools import groupby
 from typing import NamedTuple
 
 from moorage.core.meta import JsonObject, is_terminating, status_of, text_at
-from moorage.keystone.backend.settings.assignments import assignments_with_paths
+from moorage.keystone.roles.assignments import assignments_with_paths
 from moorage.keystone.types.backend import Spec
 from moorage.keystone.types.project import KeystoneProject, Member, ProjectGroup
 from moorage.openstack.identity.access import Grant, Scope

@@ -10,22 +10,10 @@ from moorage.core.health import health_of
 from moorage.core.meta import JsonObject, Key, is_terminating, status_of
 from moorage.core.outcome import Waiting
 from moorage.core.reconcile_request import is_unacknowledged
-from moorage.keystone.backend.clients.caches import shared_cache
-from moorage.keystone.backend.settings.project_roles import (
-    WAITING_FOR_BACKEND,
-    backends_of,
-    groups_of,
-    moved_entries,
-    roles_for,
-)
-from moorage.keystone.backend.settings.reference import (
-    BY_KEYSTONE,
-    NO_KEYSTONE,
-    keystone_id,
-    keystone_key,
-    keystone_type,
-)
-from moorage.keystone.backend.settings.render_inputs import Fault
+from moorage.keystone.connection.caches import shared_cache
+from moorage.keystone.connection.fault import Fault
+from moorage.keystone.connection.reference import BY_KEYSTONE, NO_KEYSTONE, keystone_id, keystone_key, keystone_type
+from moorage.keystone.roles.project_roles import WAITING_FOR_BACKEND, backends_of, groups_of, moved_entries, roles_for
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.project import KIND, PROJECT_READY, KeystoneProject
 from moorage.openstack.identity.errors import IdentityError

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 from moorage.core.digest import json_digest
 from moorage.core.meta import JsonObject, annotations_of, is_terminating, key_of, text_at
 from moorage.core.reclaim import RECLAIM
-from moorage.keystone.backend.settings.allowed_roles import default_roles_above
+from moorage.keystone.roles.allowed_roles import default_roles_above
 from moorage.keystone.types.project import KeystoneProject
 from moorage.openstack.identity.names import folded
 from moorage.openstack.identity.projects import Project

@@ -8,12 +8,7 @@ from moorage.core.conditions import Condition
 from moorage.core.health import Check, Result
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
-from moorage.keystone.backend.settings.project_roles import (
-    OTHER_INSTALLATION,
-    REQUEST_FAILED,
-    UNDECIDED,
-    WAITING_FOR_BACKEND,
-)
+from moorage.keystone.roles.project_roles import OTHER_INSTALLATION, REQUEST_FAILED, UNDECIDED, WAITING_FOR_BACKEND
 from moorage.keystone.types.backend import READY, ROLES_READY
 from moorage.keystone.types.project import PROJECT_READY, QUOTAS_READY, VOLUME_TYPES_READY, Applied
 from moorage.runtime.clusters.placement import ABANDONED, UNAVAILABLE

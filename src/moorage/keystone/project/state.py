@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from moorage.core.conditions import Condition
 from moorage.core.outcome import Failed, Stalled, Waiting
-from moorage.keystone.backend.settings.render_inputs import Fault
+from moorage.keystone.connection.fault import Fault
 from moorage.keystone.types.project import KeystoneProject, ProjectGroup
 from moorage.openstack.identity.projects import Project
 from moorage.runtime.spec import Event

@@ -12,8 +12,8 @@ from typing import Final
 from moorage.core.health import PROBE_AT, Check, Result
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject, annotations_of, key_of, text_at
-from moorage.keystone.backend.clients.caches import shared_cache
-from moorage.keystone.backend.settings.reference import BY_KEYSTONE, external_id
+from moorage.keystone.connection.caches import shared_cache
+from moorage.keystone.connection.reference import BY_KEYSTONE, external_id
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.keystone.types.project import KIND

@@ -5,6 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from typing import Final
 
+from moorage.console.progress import tracked
 from moorage.core.meta import JsonObject
 from moorage.keystone.access.api import Api
 from moorage.keystone.access.reader import Reader, recording
@@ -12,7 +13,6 @@ from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.directory import is_mapped_id
 from moorage.openstack.identity.errors import GatewayTimeout, NotFound, ServerFailed, Unreachable
 from moorage.openstack.identity.requests import member, quoted
-from moorage.progress import tracked
 
 from .model import Source
 

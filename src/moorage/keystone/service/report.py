@@ -13,8 +13,8 @@ from moorage.core.meta import JsonObject
 from moorage.core.outcome import Failed, Outcome
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.service import MAX_CAUSE_LENGTH, MAX_SKIPPED
-from moorage.openstack import policy
 from moorage.openstack.adoption.decide import REASON as EXISTING_DATABASE
+from moorage.openstack.config import policy
 from moorage.openstack.external import rules as features
 from moorage.openstack.kinds import DEPLOYMENT
 from moorage.openstack.trial.decide import REASONS as TRIAL_REASONS

@@ -10,14 +10,14 @@ from moorage.core.meta import JsonObject, Key, ResourceType, controlled_by, owne
 from moorage.core.outcome import Stalled, Waiting
 from moorage.keystone.types.service import AdminLogin, Keystone
 from moorage.openstack.adoption.job import Findings
+from moorage.openstack.config.policy import rendered_rules
 from moorage.openstack.external.feature import Feature, Observed
 from moorage.openstack.external.rules import FeatureStep
-from moorage.openstack.jobs import JobReasons, next_step
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, JOB
-from moorage.openstack.policy import rendered_rules
 from moorage.openstack.scripts.access_change import AccessChange
 from moorage.openstack.trial.database import is_move
 from moorage.openstack.trial.results import Results
+from moorage.openstack.workloads.jobs import JobReasons, next_step
 from moorage.render.bundle import Bundle
 from moorage.runtime.children import Create, Refusal, Remove
 from moorage.runtime.spec import Event

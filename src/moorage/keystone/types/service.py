@@ -4,7 +4,7 @@ from typing import ClassVar, Final, Literal
 
 from moorage.core.meta import JsonObject
 from moorage.keystone import addresses
-from moorage.openstack.addresses import resolve_cache, resolve_database
+from moorage.openstack.external.addresses import resolve_cache, resolve_database
 from moorage.openstack.profile import ServiceInstance, ServiceProfile
 from moorage.openstack.releases import major_of_tag
 from moorage.openstack.types import (

@@ -11,8 +11,8 @@ from moorage.core.errors import MoorageError
 from moorage.core.meta import JsonObject, Key, ResourceType, controller_of, key_of
 from moorage.kube.errors import Conflict
 from moorage.node.api import Api
+from moorage.process.supervision import restarting
 from moorage.runtime.queue import Queue
-from moorage.supervision import restarting
 
 _log = structlog.get_logger("moorage.node")
 

@@ -11,10 +11,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from moorage.core.errors import ExternalError
-from moorage.files import sync_filesystem
 from moorage.node.images.recipe import PYTHON_LINK, LoadedRecipe, PythonPart
 from moorage.node.images.sources import debian_sources, host_apt_options
-from moorage.supervision import spawn
+from moorage.process.files import sync_filesystem
+from moorage.process.supervision import spawn
 
 Progress = Callable[[str], None]
 

@@ -16,7 +16,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from moorage.core.digest import json_digest
 from moorage.core.errors import InputError
-from moorage.files import MEDIUM_FILE, FileTooLarge, read_failure, read_limited_text
+from moorage.process.files import MEDIUM_FILE, FileTooLarge, read_failure, read_limited_text
 
 _BUILDER_VERSION = 1
 """Part of every digest. Increment it when the same recipe would build a different tree."""

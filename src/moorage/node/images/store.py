@@ -12,11 +12,11 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 
 from moorage.core.errors import InputError, MoorageError
-from moorage.files import sync_directory, sync_filesystem
 from moorage.node.images.build import Build
 from moorage.node.images.recipe import LoadedRecipe, load
 from moorage.node.images.rootfs import RootFs, finished
-from moorage.supervision import log_failure, spawn
+from moorage.process.files import sync_directory, sync_filesystem
+from moorage.process.supervision import log_failure, spawn
 
 _LOCK_POLL = 0.2
 """Seconds between attempts to take the build lock."""

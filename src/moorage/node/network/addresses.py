@@ -15,7 +15,7 @@ from pathlib import Path
 import structlog
 
 from moorage.core.errors import ExternalError, StorageError
-from moorage.files import create_directory, write_if_changed
+from moorage.process.files import create_directory, write_if_changed
 
 PODS = IPv4Network("127.96.0.0/12")
 SERVICES = IPv4Network("127.112.0.0/12")

@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from typing import cast
 
 from moorage.http.server import create_server
-from moorage.supervision import spawn
+from moorage.process.supervision import spawn
 
 Backend = tuple[str, int]
 Choose = Callable[[str], Sequence[Backend]]

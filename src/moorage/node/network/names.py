@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from moorage.core.meta import JsonObject, Key
-from moorage.files import write_if_changed
+from moorage.process.files import write_if_changed
 
 DOMAIN = "cluster.local"
 _HEAD = (

@@ -14,9 +14,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from moorage.linux import pidfd_open, pidfd_send_signal
 from moorage.node.pods import shim
 from moorage.node.pods.state_files import read_state, report_damage
+from moorage.process.linux import pidfd_open, pidfd_send_signal
 
 _KILLED_SUPERVISOR = 137
 _GRACE = 10.0

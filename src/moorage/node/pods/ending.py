@@ -11,7 +11,7 @@ from moorage.core.meta import JsonObject
 from moorage.node.pods.probe_actions import HandlerRunner, named_ports
 from moorage.node.pods.record import ContainerRecord
 from moorage.node.pods.status import is_sidecar
-from moorage.supervision import spawn
+from moorage.process.supervision import spawn
 
 HOOK_EXIT_WINDOW: Final = 1.0
 """If a container exits within this many seconds of its hook failing, its exit is taken to be the cause."""

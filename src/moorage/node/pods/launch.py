@@ -15,12 +15,12 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from moorage import linux
 from moorage.core.errors import ExternalError
-from moorage.files import create_directory, write_if_changed
 from moorage.node.pods import shim
 from moorage.node.pods.container import SETUP_POLL, Run, read_running
 from moorage.node.pods.source import Source
+from moorage.process import linux
+from moorage.process.files import create_directory, write_if_changed
 
 _SOURCES = (Path(shim.__file__), Path(shim.__file__).with_name("stage.py"), Path(linux.__file__))
 

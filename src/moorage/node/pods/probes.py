@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from functools import partial
 
 from moorage.core.meta import JsonObject
-from moorage.supervision import restarting, spawn
+from moorage.process.supervision import restarting, spawn
 
 _PORT_POLL = 0.2
 """Seconds between the attempts of a startup probe while its port is closed."""

@@ -7,12 +7,12 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from moorage.core.meta import JsonObject
-from moorage.files import create_directory
 from moorage.node.options import NodeOptions
 from moorage.node.pods.container import Exit, Run, adopt, is_supervised, read_exit, read_running
 from moorage.node.pods.probes import Prober
 from moorage.node.pods.state_files import read_state
 from moorage.node.pods.status import CREATING, ContainerStatus
+from moorage.process.files import create_directory
 from moorage.runtime.failures.pod_failures import NODE_SHUTDOWN
 
 _MESSAGE_LIMIT = 4096

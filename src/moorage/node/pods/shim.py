@@ -43,7 +43,7 @@ def start_ticks(pid: int) -> int:
 
 
 def write_json(folder: str, name: str, value: Any) -> None:
-    """Write a record atomically and durably, like `moorage.files`, which a standalone supervisor cannot import."""
+    """Write a record atomically and durably. A standalone supervisor cannot import `moorage.process.files`."""
     draft = os.path.join(folder, f".{name}.new")
     with open(os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as out:
         json.dump(value, out)

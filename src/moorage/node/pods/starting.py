@@ -10,7 +10,6 @@ from typing import Protocol
 
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
-from moorage.files import sync_directory
 from moorage.node.images.rootfs import RootFs
 from moorage.node.images.store import Pending
 from moorage.node.pods import launch, status
@@ -19,6 +18,7 @@ from moorage.node.pods.host import Host
 from moorage.node.pods.plan import PodSetup, RunAsRoot, launch_spec, working_directory
 from moorage.node.pods.record import ContainerRecord
 from moorage.node.pods.volumes import VolumePath
+from moorage.process.files import sync_directory
 
 _RETRY_DELAY = 5.0
 """Seconds before retrying a container with a missing dependency."""

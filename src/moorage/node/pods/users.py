@@ -14,8 +14,8 @@ from ipaddress import IPv4Address
 from pathlib import Path
 
 from moorage.core.meta import JsonObject
-from moorage.files import create_directory, write_if_changed
 from moorage.node.network.addresses import PODS
+from moorage.process.files import create_directory, write_if_changed
 
 FIRST_OF_PODS = 1_900_000_000
 FIRST_OF_NAMESPACES = 1_902_000_000

@@ -14,10 +14,10 @@ from pathlib import Path
 from moorage.core.digest import content_hash
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, is_terminating
-from moorage.files import create_directory, write_if_changed
 from moorage.node.pods.directories import chown_tree
 from moorage.node.pods.environment import Missing, PodContext
 from moorage.node.pods.payload import PROJECTIONS, Content, Payload, payload
+from moorage.process.files import create_directory, write_if_changed
 
 _DATA = "..data"
 _KERNELS = (Path("/proc"), Path("/sys"), Path("/dev"))

@@ -14,7 +14,6 @@ from moorage.core.errors import InputError, MoorageError
 from moorage.core.exclusive_pods import exclusions
 from moorage.core.meta import JsonObject, controller_of, is_terminating
 from moorage.core.timestamps import age, format_timestamp, utc_now
-from moorage.files import create_directory, write_if_changed
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import JOBS, PODS
 from moorage.node.controllers import job_rules
@@ -35,8 +34,9 @@ from moorage.node.pods.starting import start_container
 from moorage.node.pods.state_files import read_state, report_damage
 from moorage.node.pods.users import user_of
 from moorage.node.pods.volumes import PodVolumes, VolumePath
+from moorage.process.files import create_directory, write_if_changed
+from moorage.process.supervision import log_failure, spawn, supervise
 from moorage.runtime.spec import Event
-from moorage.supervision import log_failure, spawn, supervise
 
 _log = structlog.get_logger("moorage.node.pod")
 _RETRY_DELAY = 5.0

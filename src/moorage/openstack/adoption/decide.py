@@ -13,10 +13,10 @@ from moorage.core.edits import HeldChange
 from moorage.core.meta import JsonObject, ResourceType, annotations_of, controlled_by, is_terminating, status_of
 from moorage.core.outcome import Stalled, Waiting
 from moorage.core.secret_data import secret_bytes
-from moorage.openstack import jobs
-from moorage.openstack.database import CONNECTION_SECRET, connection_secret, database_name
+from moorage.openstack.database.connection import CONNECTION_SECRET, connection_secret, database_name
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
 from moorage.openstack.profile import ServiceInstance
+from moorage.openstack.workloads import jobs
 from moorage.runtime.children import ChildAction, Create, Ensure, Remove
 from moorage.runtime.drift import APPLIED
 from moorage.schema.status import HeldChangeStatus

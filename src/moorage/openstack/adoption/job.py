@@ -9,11 +9,11 @@ from typing import Final, NamedTuple
 from moorage.core.expansion import literal
 from moorage.core.meta import JsonObject, controlled_by, status_of
 from moorage.core.printable import printable
-from moorage.openstack import jobs
-from moorage.openstack.database import connection_env, database_identity
-from moorage.openstack.pods import TMP, Volume, manage_template
+from moorage.openstack.database.connection import connection_env, database_identity
 from moorage.openstack.profile import ServiceInstance
 from moorage.openstack.types import Deployment
+from moorage.openstack.workloads import jobs
+from moorage.openstack.workloads.pods import TMP, Volume, manage_template
 
 SUFFIX: Final = "db-check"
 """Name suffix of the Job, and of the Secret with its connection URL."""

@@ -4,7 +4,7 @@ from functools import partial
 from typing import Final
 
 from moorage.core.meta import JsonObject
-from moorage.openstack.database_tls import tls_files
+from moorage.openstack.database.tls import tls_files
 from moorage.openstack.kinds import SECRET
 from moorage.openstack.profile import ServiceInstance
 from moorage.runtime.pipeline import Satisfied

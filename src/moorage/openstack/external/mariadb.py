@@ -7,9 +7,9 @@ from typing import Final
 from moorage.core.meta import JsonObject, ResourceType, controlled_by, is_terminating, text_at
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import secret_bytes
+from moorage.openstack.database.sql_account import Account, account_of, own_name
 from moorage.openstack.kinds import SECRET
 from moorage.openstack.profile import ServiceInstance
-from moorage.openstack.sql_account import Account, account_of, own_name
 from moorage.runtime.children import Ensure, Remove
 from moorage.runtime.pipeline import Satisfied
 

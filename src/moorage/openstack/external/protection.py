@@ -3,7 +3,7 @@
 from moorage.core.meta import JsonObject, ResourceType, controlled_by, key_of, ref_of, value_at
 from moorage.kube.client import Client
 from moorage.kube.errors import Forbidden, NotFound
-from moorage.openstack.sql_account import account_of, own_name
+from moorage.openstack.database.sql_account import account_of, own_name
 
 from .kinds import DATABASE, GRANT, USER
 from .mariadb import SKIP_CLEANUP

@@ -5,8 +5,8 @@ from typing import Final, Literal, Protocol
 
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Outcome, Waiting
+from moorage.openstack.database.sql_account import Account
 from moorage.openstack.profile import ServiceInstance
-from moorage.openstack.sql_account import Account
 from moorage.openstack.types import Autoscaling, Cache, Gateway, SecretStoreRef
 from moorage.runtime.children import Ensure, Remove
 from moorage.runtime.pipeline import NOT_APPLICABLE, Rule, Satisfied

@@ -4,8 +4,8 @@ import json
 from collections.abc import Mapping
 from typing import Final
 
-from moorage.openstack.options import Sections
-from moorage.openstack.oslo import cache_sections
+from moorage.openstack.config.options import Sections
+from moorage.openstack.config.oslo import cache_sections
 from moorage.openstack.types import MEMORY_CACHE, Cache
 
 from .connection import Connection

@@ -8,12 +8,12 @@ from urllib.parse import unquote, urlsplit
 from moorage.core.meta import JsonObject, annotations_of, controlled_by
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import SecretFault, secret_bytes
-from moorage.openstack.database import CONNECTION_SECRET, database_identity, resolve_connection
-from moorage.openstack.database_tls import STRICTNESS, mode_of, tls_files
+from moorage.openstack.database.connection import CONNECTION_SECRET, database_identity, resolve_connection
+from moorage.openstack.database.sql_account import Account, choose_account, has_static_account
+from moorage.openstack.database.tls import STRICTNESS, mode_of, tls_files
 from moorage.openstack.external.kinds import USER
 from moorage.openstack.kinds import SECRET
 from moorage.openstack.profile import ServiceInstance
-from moorage.openstack.sql_account import Account, choose_account, has_static_account
 from moorage.openstack.types import CABundleRef, Database, Deployment, SecretRef
 from moorage.runtime.drift import APPLIED
 

@@ -18,9 +18,9 @@ from moorage.core.health import PROBE_AT
 from moorage.core.meta import JsonObject, ResourceType, controlled_by
 from moorage.core.outcome import Waiting
 from moorage.core.secret_data import secret_bytes, secret_data
-from moorage.openstack import jobs
 from moorage.openstack.kinds import JOB, SECRET
 from moorage.openstack.profile import ServiceInstance
+from moorage.openstack.workloads import jobs
 from moorage.runtime.children import Create, Ensure, Remove
 
 from .connection import SETTINGS, Connection, Unusable, files_secret, recorded

@@ -9,10 +9,10 @@ from typing import Final
 
 from moorage.core.expansion import literal
 from moorage.core.meta import JsonObject
-from moorage.openstack import jobs
-from moorage.openstack.pods import TMP, Volume, manage_template, secret_volume
 from moorage.openstack.profile import ServiceInstance
 from moorage.openstack.types import Deployment
+from moorage.openstack.workloads import jobs
+from moorage.openstack.workloads.pods import TMP, Volume, manage_template, secret_volume
 
 _DIRECTORY: Final = "/etc/trial"
 _JOINED_IMPORT: Final = re.compile(r"^from (__future__|\.\w+) import .*$", re.MULTILINE)

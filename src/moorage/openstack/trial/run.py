@@ -9,7 +9,7 @@ from moorage.core.gate import Decision, decide
 from moorage.core.health import Result
 from moorage.core.meta import JsonObject, ResourceType, controlled_by, is_terminating
 from moorage.core.outcome import Stalled
-from moorage.openstack import jobs
+from moorage.openstack.workloads import jobs
 from moorage.runtime.children import Create, Remove
 
 from .results import Outcome, Results

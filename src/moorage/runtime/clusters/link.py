@@ -18,12 +18,12 @@ from moorage.core.backoff import Backoff
 from moorage.core.errors import MoorageError
 from moorage.core.meta import Ref, ResourceType
 from moorage.kube.config import Connection
+from moorage.process.supervision import restarting
 from moorage.runtime.context import Caches, ReconcileContext
 from moorage.runtime.lazy_cache import LazyReflector
 from moorage.runtime.reflector import Reflector
 from moorage.runtime.spec import ControllerSpec
 from moorage.runtime.tasks import background, first_of
-from moorage.supervision import restarting
 
 from .client import TargetClient
 from .placement import Unavailable, is_built_in

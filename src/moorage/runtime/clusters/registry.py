@@ -13,11 +13,11 @@ from prometheus_client import Gauge
 from moorage.core.errors import InputError, MoorageError
 from moorage.core.meta import JsonObject, Key, Ref, ResourceType, key_of
 from moorage.kube.resources import SECRETS
+from moorage.process.supervision import supervise
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.lazy_cache import RETENTION
 from moorage.runtime.reflector import Reflector
 from moorage.runtime.spec import ControllerSpec
-from moorage.supervision import supervise
 
 from .link import RETRY, Link, Management
 from .placement import REMOTE_CHILDREN, Unavailable

@@ -12,7 +12,7 @@ from typing import NamedTuple
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.core.yamltext import Unreadable, decode, load_all
-from moorage.files import LARGE_FILE, FileTooLarge, read_failure, read_limited
+from moorage.process.files import LARGE_FILE, FileTooLarge, read_failure, read_limited
 from moorage.runtime.manifests import gitops
 from moorage.runtime.manifests.definitions import Manifest as Manifest
 from moorage.runtime.manifests.definitions import Override, combine

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from moorage.core.errors import InputError
-from moorage.files import read_failure
+from moorage.process.files import read_failure
 
 from .notes import Hidden, Note, Unread
 

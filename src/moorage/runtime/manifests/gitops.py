@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from moorage.core.meta import JsonObject
 from moorage.core.yamltext import Unreadable, decode, false_space, load_all
-from moorage.files import LARGE_FILE, read_limited
+from moorage.process.files import LARGE_FILE, read_limited
 
 NO_RESOURCE: Final = "not a Kubernetes resource"
 KUSTOMIZATIONS: Final = ("kustomization.yaml", "kustomization.yml", "Kustomization")

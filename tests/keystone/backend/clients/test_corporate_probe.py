@@ -12,7 +12,7 @@ from moorage.apiserver.patch import merge_patch
 from moorage.core.secret import SecretText
 from moorage.keystone.backend.clients.ldap.probe import probe
 from moorage.keystone.backend.clients.ldap.target import target_of
-from moorage.keystone.backend.settings.ldap.variant import BindCredentials
+from moorage.keystone.backend_settings.ldap.variant import BindCredentials
 from moorage.keystone.types.backend import KIND
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance]

@@ -26,9 +26,10 @@ from tests.real.certificates import Authority
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.http.sessions import Sessions
 from moorage.http.ssrf import FetchFailed, UnusableRoots
-from moorage.keystone.backend.clients.federation.metadata_cache import HINT, RETRY, TTL, MetadataCache, cache_of
-from moorage.keystone.backend.delivery.provider_metadata import forget, lookup
-from moorage.keystone.backend.settings.render_inputs import Document, Fault
+from moorage.keystone.backend_settings.render_inputs import Document
+from moorage.keystone.connection.fault import Fault
+from moorage.keystone.delivery.metadata_cache import HINT, RETRY, TTL, MetadataCache, cache_of
+from moorage.keystone.delivery.provider_metadata import forget, lookup
 from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.runtime.context import ReconcileContext

@@ -24,8 +24,8 @@ from moorage.keystone.backend.clients.ldap.probe import probe, refused
 from moorage.keystone.backend.clients.ldap.result import ProbeResult as Found
 from moorage.keystone.backend.clients.ldap.target import Target, target_of
 from moorage.keystone.backend.rollout import ldap_probing
-from moorage.keystone.backend.settings.ldap.disabled_accounts import EVERYONE_ENABLED
-from moorage.keystone.backend.settings.ldap.variant import BindCredentials
+from moorage.keystone.backend_settings.ldap.disabled_accounts import EVERYONE_ENABLED
+from moorage.keystone.backend_settings.ldap.variant import BindCredentials
 from moorage.keystone.types.backend import KIND
 from moorage.runtime.context import ReconcileContext
 

@@ -17,7 +17,7 @@ from moorage.http.ssrf import FetchFailed
 from moorage.keystone.backend.clients.federation.endpoints import BASIC, POST, Endpoint, Role, oidc_endpoints
 from moorage.keystone.backend.clients.federation.probe import probe
 from moorage.keystone.backend.rollout.provider_probing import obstacle_of
-from moorage.keystone.backend.settings.render_inputs import FilesInEffect
+from moorage.keystone.backend_settings.render_inputs import FilesInEffect
 from moorage.keystone.types.federation import Oidc
 
 BAD_CODE = (400, {"error": "invalid_grant"})

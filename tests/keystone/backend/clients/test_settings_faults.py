@@ -7,8 +7,8 @@ from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, corp
 from moorage.keystone.backend.clients.ldap.probe import probe
 from moorage.keystone.backend.clients.ldap.result import Impact
 from moorage.keystone.backend.clients.ldap.target import target_of
-from moorage.keystone.backend.settings.ldap.disabled_accounts import ACCOUNT_CONTROL, ACCOUNT_LOCK
-from moorage.keystone.backend.settings.ldap.variant import BindCredentials
+from moorage.keystone.backend_settings.ldap.disabled_accounts import ACCOUNT_CONTROL, ACCOUNT_LOCK
+from moorage.keystone.backend_settings.ldap.variant import BindCredentials
 from moorage.keystone.types.backend import KIND
 
 pytestmark = pytest.mark.e2e

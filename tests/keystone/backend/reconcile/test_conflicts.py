@@ -8,7 +8,7 @@ from tests.keystone.backend.harness import BACKENDS, KEY, NAMESPACE, Harness, co
 from tests.keystone.backend.waiting import SECOND, reconcile_and_get, settle
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.settings.compare.precedence import EDITED, NEW, SERVED, serving_rank
+from moorage.keystone.backend_settings.compare.precedence import EDITED, NEW, SERVED, serving_rank
 from moorage.keystone.types.backend import KIND
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorage.keystone.backend.reconcile.roles.protection import essential_users
+from moorage.keystone.roles.last_administrator import essential_users
 from moorage.openstack.identity.access import Access
 from moorage.openstack.identity.errors import Forbidden, ServerFailed
 

@@ -10,7 +10,7 @@ from tests.keystone.backend.waiting import settle
 
 from moorage.core.meta import Key
 from moorage.keystone.backend.reconcile import metrics
-from moorage.keystone.backend.settings.render_inputs import Document
+from moorage.keystone.backend_settings.render_inputs import Document
 
 NAME = "keystone_operator_identity_backend"
 LABELS = {"backend": KEY.name, "namespace": NAMESPACE}

@@ -24,10 +24,10 @@ from tests.keystone.backend.waiting import settle, sync_cache
 
 from moorage.core.meta import JsonObject, Key, Ref, owner_reference
 from moorage.core.outcome import Done
-from moorage.keystone.backend.clients.caches import shared_cache
 from moorage.keystone.backend.controller import CONTROLLER
 from moorage.keystone.backend.reconcile.federation.lookup_cache import ObjectCache
 from moorage.keystone.backend.reconcile.state import domain_id_of
+from moorage.keystone.connection.caches import shared_cache
 from moorage.keystone.key_pair import generate_pair
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.resources import DEPLOYMENTS, SECRETS
@@ -950,7 +950,7 @@ async def test_secret_index_skips_an_unparseable_backend(env: Harness) -> None:
 def test_secret_index_has_every_secret_that_rendering_reads(type_: str, block: JsonObject) -> None:
     """The index reads the raw object, so it could fall behind the types."""
     from moorage.keystone.backend.controller import _secrets_of
-    from moorage.keystone.backend.render import secret_names
+    from moorage.keystone.backend_settings.render import secret_names
     from moorage.keystone.types.backend import KIND
 
     more = {

@@ -17,7 +17,7 @@ from moorage.keystone.backend.clients.ldap.sample import listed_members
 from moorage.keystone.backend.clients.ldap.target import target_of
 from moorage.keystone.backend.reconcile.ldap import lookups
 from moorage.keystone.backend.reconcile.ldap.external.state import UNUSABLE, UserLookup
-from moorage.keystone.backend.settings.ldap.variant import BindCredentials
+from moorage.keystone.backend_settings.ldap.variant import BindCredentials
 from moorage.keystone.types.backend import Ldap
 from moorage.openstack.identity.directory import Directory
 from moorage.openstack.identity.errors import NotConnected

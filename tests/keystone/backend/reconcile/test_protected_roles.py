@@ -2,8 +2,8 @@
 
 import pytest
 
-from moorage.keystone.backend.reconcile.role_state import Entry
-from moorage.keystone.backend.reconcile.roles.protection import protected_of
+from moorage.keystone.roles.last_administrator import protected_of
+from moorage.keystone.roles.state import Entry
 from moorage.keystone.types.backend import AppliedGrant
 from moorage.openstack.identity.access import Access, grant_in
 from moorage.openstack.identity.client import NotFound

@@ -12,7 +12,7 @@ from tests.keystone.stub_provider import ISSUER, StubProvider
 from moorage.apiserver.patch import merge_patch
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.keystone.access.accounts import rules_in_effect
-from moorage.keystone.backend.settings.mappings.exported import NOBODY
+from moorage.keystone.backend_settings.mappings.exported import NOBODY
 from moorage.keystone.types.backend import ADOPT
 
 pytestmark = pytest.mark.slow

@@ -21,9 +21,9 @@ from tests.keystone.backend.harness import KEY, Harness, harness
 from tests.keystone.backend.waiting import settle
 
 from moorage.core.remote_errors import MAX_MESSAGE_LENGTH
-from moorage.keystone.backend.settings.oidc import metadata as metadata_oidc
-from moorage.keystone.backend.settings.render_inputs import Document
-from moorage.keystone.backend.settings.saml import metadata as metadata_saml
+from moorage.keystone.backend_settings.oidc import metadata as metadata_oidc
+from moorage.keystone.backend_settings.render_inputs import Document
+from moorage.keystone.backend_settings.saml import metadata as metadata_saml
 from moorage.runtime.spec import Event
 
 pytestmark = pytest.mark.case("S7")

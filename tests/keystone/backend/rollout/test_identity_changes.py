@@ -15,8 +15,8 @@ from moorage.keystone.backend.rollout.identity_gate import gate
 from moorage.keystone.service.config.conf import ConfigInputs, config_files, overridden
 from moorage.keystone.types.backend import KIND
 from moorage.keystone.types.service import KIND as KEYSTONE
+from moorage.openstack.config.oslo import ConfigFault
 from moorage.openstack.kinds import DEPLOYMENT
-from moorage.openstack.oslo import ConfigFault
 
 HELD, PROJECTED = "False/ChangeHeldBack", "True/ConfigProjected"
 BY_MAIL = {"users": {"idAttribute": "mail"}}

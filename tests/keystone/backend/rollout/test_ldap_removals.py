@@ -11,10 +11,10 @@ from moorage.apiserver.patch import merge_patch
 from moorage.app.wait.obstacles import hold_grace
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.health import PROBE_AT
-from moorage.keystone.backend.delivery.accepted import record
 from moorage.keystone.backend.rollout.identity_gate import gate
 from moorage.keystone.backend.rollout.reverts import is_revert, replaced_search
-from moorage.keystone.backend.settings.ldap.disabled_accounts import ACCOUNT_LOCK, EVERYONE_ENABLED
+from moorage.keystone.backend_settings.ldap.disabled_accounts import ACCOUNT_LOCK, EVERYONE_ENABLED
+from moorage.keystone.delivery.accepted import record
 from moorage.keystone.types.backend import KIND
 
 SUB = {"query_scope": "sub"}

@@ -4,10 +4,10 @@ import pytest
 from tests.keystone.backend.harness import backend
 
 from moorage.core.edits import FORCE_ROLLOUT
-from moorage.keystone.backend.delivery.accepted import record
 from moorage.keystone.backend.rollout.identity_gate import gate
-from moorage.keystone.backend.settings.assignments import assignments_of
-from moorage.keystone.backend.settings.compare.lost_qualifiers import restore_qualifiers
+from moorage.keystone.backend_settings.compare.lost_qualifiers import restore_qualifiers
+from moorage.keystone.delivery.accepted import record
+from moorage.keystone.roles.assignments import assignments_of
 from moorage.keystone.types.backend import KIND
 
 WEB = {"role": "member", "project": {"name": "web"}}

@@ -16,7 +16,7 @@ from moorage.keystone.backend.rollout.provider_comparison import (
     hold_of,
     hold_unless_trusted,
 )
-from moorage.keystone.backend.settings.causes import INPUT_PENDING, PROVIDER_REJECTS, TEST_INCONCLUSIVE
+from moorage.keystone.backend_settings.causes import INPUT_PENDING, PROVIDER_REJECTS, TEST_INCONCLUSIVE
 
 TOKEN = Endpoint(Role.TOKEN, "https://idp/token", "token", client=Client("keystone", "secret"))
 KEYS = Endpoint(Role.KEYS, "https://idp/keys", "keys")

@@ -11,7 +11,7 @@ from tests.real.certificates import Authority
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.health import health_of
 from moorage.keystone.backend.rollout.provider_probing import public_authorities
-from moorage.keystone.backend.settings.reference import KEYSTONES
+from moorage.keystone.connection.reference import KEYSTONES
 from moorage.runtime import probes
 
 pytestmark = pytest.mark.slow

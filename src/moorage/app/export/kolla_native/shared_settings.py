@@ -9,7 +9,7 @@ from moorage.app.export.identity_parts import INCLUDE
 from moorage.app.export.manifests import to_yaml
 from moorage.app.export.model import Conflict, File, Output
 from moorage.app.export.reasons import Reason
-from moorage.keystone.service.federation.claims_page import INFO_OPTIONS
+from moorage.keystone.delivery.apache.claims_page import INFO_OPTIONS
 from moorage.render.ini import render_ini
 
 from .folder import Folder

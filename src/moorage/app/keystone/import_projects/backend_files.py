@@ -11,9 +11,9 @@ from typing import NamedTuple
 from moorage.app.review.declared import DeclaredRole
 from moorage.core.errors import InputError
 from moorage.core.yamltext import Unreadable
-from moorage.files import LARGE_FILE, read_limited, write_atomic
-from moorage.keystone.backend.settings.assignments import assignments_with_paths
+from moorage.keystone.roles.assignments import assignments_with_paths
 from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.process.files import LARGE_FILE, read_limited, write_atomic
 from moorage.runtime.manifests.definitions import Manifest
 from moorage.runtime.manifests.gitops import KUSTOMIZATIONS
 from moorage.runtime.manifests.item_removal import EditableText, Item

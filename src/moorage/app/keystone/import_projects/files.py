@@ -7,7 +7,7 @@ from pathlib import Path
 
 from moorage.app.offline.lint import lint_manifests
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.settings.reference import KEYSTONES
+from moorage.keystone.connection.reference import KEYSTONES
 from moorage.keystone.importing.projects import Draft, Part
 from moorage.keystone.importing.result import ascii_name, resource_name
 from moorage.keystone.types.project import KIND

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from moorage.app.plan.resources import admit
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key, key_of, value_at
-from moorage.keystone.backend.settings.allowed_roles import AllowedRoles
-from moorage.keystone.backend.settings.reference import EXTERNAL_KEYSTONES, KEYSTONES, keystone_key, keystone_type
+from moorage.keystone.connection.reference import EXTERNAL_KEYSTONES, KEYSTONES, keystone_key, keystone_type
+from moorage.keystone.roles.allowed_roles import AllowedRoles
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.project import KIND as PROJECT

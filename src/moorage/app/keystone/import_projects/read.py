@@ -14,8 +14,8 @@ from moorage.app.state.record import read_records
 from moorage.core.errors import InputError
 from moorage.core.secret import SecretText
 from moorage.http.sessions import Sessions
-from moorage.keystone.backend.settings.federation.sidecar import provider_name
-from moorage.keystone.backend.settings.markers import owner_of
+from moorage.keystone.backend_settings.federation.sidecar import provider_name
+from moorage.keystone.backend_settings.markers import owner_of
 from moorage.keystone.importing.projects import Draft, add_quotas, add_roles, add_volume_types, why_not_ordinary
 from moorage.keystone.project.cloud import SHARED_FOR, Cloud, Reads
 from moorage.keystone.project.lookup import protected_projects

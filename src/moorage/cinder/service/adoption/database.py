@@ -15,10 +15,10 @@ from moorage.core.outcome import Stalled, Waiting
 from moorage.openstack.adoption.decide import DatabaseCheck
 from moorage.openstack.adoption.job import CONSENT, SUFFIX, check_job
 from moorage.openstack.kinds import DEPLOYMENT
-from moorage.openstack.pods import Volume, secret_volume
 from moorage.openstack.trial.connection import Connection
 from moorage.openstack.trial.database import NAME, url_of
 from moorage.openstack.trial.decide import in_effect_suffix
+from moorage.openstack.workloads.pods import Volume, secret_volume
 from moorage.runtime.pipeline import NOT_APPLICABLE
 
 _SERVED: Final = "/etc/served-database"

@@ -19,8 +19,8 @@ from moorage.core.exclusive_pods import add_exclusion
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Stalled
 from moorage.core.secret_data import SecretFault
-from moorage.openstack.options import unreadable
-from moorage.openstack.pods import secret_volume
+from moorage.openstack.config.options import unreadable
+from moorage.openstack.workloads.pods import secret_volume
 from moorage.render.bundle import Bundle
 from moorage.render.ini import UnsafeValue, render_ini
 

@@ -15,7 +15,7 @@ from moorage.core.outcome import Stalled
 from moorage.core.remote_errors import redact
 from moorage.core.secret_data import SecretFault
 from moorage.openstack.kinds import DEPLOYMENT
-from moorage.openstack.workloads import rollout_progress
+from moorage.openstack.workloads.manifests import rollout_progress
 from moorage.runtime.projection import rolled_out
 
 

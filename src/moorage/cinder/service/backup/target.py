@@ -16,7 +16,7 @@ from moorage.cinder.types.service import Cinder
 from moorage.cinder.validation import OPTION_NAME
 from moorage.cinder.workload.exports import MOUNT_BASE
 from moorage.core.meta import JsonObject, is_terminating
-from moorage.openstack.options import allowed
+from moorage.openstack.config.options import allowed
 
 BLOCK: Final = "spec.backup.ceph"
 

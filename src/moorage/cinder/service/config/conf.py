@@ -10,10 +10,10 @@ from moorage.cinder.types.service import PROFILE, Cinder, CinderSpec, Messaging,
 from moorage.cinder.workload.pods import BROKER_CA_DIR
 from moorage.core.edits import HeldChange
 from moorage.core.meta import JsonObject
-from moorage.openstack import oslo
-from moorage.openstack.database_sessions import RECYCLE_SECONDS, connection_parameters
-from moorage.openstack.option_lists import LOUDER_LOG, UNUSED_CACHE, OwnList, rendered_list
-from moorage.openstack.options import allowed, ignored_options, normalized, unreadable_message
+from moorage.openstack.config import oslo
+from moorage.openstack.config.option_lists import LOUDER_LOG, UNUSED_CACHE, OwnList, rendered_list
+from moorage.openstack.config.options import allowed, ignored_options, normalized, unreadable_message
+from moorage.openstack.database.sessions import RECYCLE_SECONDS, connection_parameters
 from moorage.render.ini import UnsafeValue, read_ini, render_ini
 
 Sections = dict[str, dict[str, str]]

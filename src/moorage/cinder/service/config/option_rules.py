@@ -12,9 +12,9 @@ from moorage.cinder.validation import OPTION_NAME
 from moorage.cinder.workload import scratch
 from moorage.core.invisible import has_invisible
 from moorage.core.meta import JsonObject
-from moorage.openstack.option_lists import dropped_entries
-from moorage.openstack.option_types import FALSE_WORDS
-from moorage.openstack.options import check_option, config_map_warnings, is_stored
+from moorage.openstack.config.option_lists import dropped_entries
+from moorage.openstack.config.option_types import FALSE_WORDS
+from moorage.openstack.config.options import check_option, config_map_warnings, is_stored
 from moorage.schema.fielderror import forbidden, invalid
 from moorage.schema.review import Finding
 

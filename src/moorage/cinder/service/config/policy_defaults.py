@@ -3,7 +3,7 @@
 from typing import Final
 
 from moorage.cinder.types.service import CinderSpec
-from moorage.openstack.options import Sections, normalized
+from moorage.openstack.config.options import Sections, normalized
 
 SECTION: Final = "oslo_policy"
 OPTION: Final = "enforce_new_defaults"

@@ -10,8 +10,8 @@ from moorage.core.digest import content_hash
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import secret_bytes
-from moorage.openstack.database import connection_secret
-from moorage.openstack.database_tls import tls_files
+from moorage.openstack.database.connection import connection_secret
+from moorage.openstack.database.tls import tls_files
 
 Secrets = Mapping[str, JsonObject | None]
 """Secrets of the Cinder's namespace by name."""

@@ -10,10 +10,10 @@ from moorage.cinder.service.state import CinderState, Plan, RuleResult
 from moorage.core.health import PROBE_AT
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Waiting
-from moorage.openstack import jobs
 from moorage.openstack.kinds import JOB, SECRET
 from moorage.openstack.trial.connection import Connection, Unusable
 from moorage.openstack.trial.decide import TESTING, Progress, Trial, trial_suffix
+from moorage.openstack.workloads import jobs
 from moorage.runtime.pipeline import NOT_APPLICABLE
 
 

@@ -11,8 +11,8 @@ from moorage.cinder.types.service import CinderSpec, QueueType
 from moorage.cinder.workload.baseline import baseline_of
 from moorage.core.meta import JsonObject
 from moorage.core.secret_data import secret_bytes
-from moorage.openstack.option_types import FALSE_WORDS
-from moorage.openstack.options import normalized
+from moorage.openstack.config.option_types import FALSE_WORDS
+from moorage.openstack.config.options import normalized
 
 SECTION: Final = "oslo_messaging_rabbit"
 SECRET_KEY: Final = "queue_type"  # noqa: S105 - a key's name

@@ -13,7 +13,7 @@ from moorage.cinder.workload import pods
 from moorage.cinder.workload.scripts import scripts_bundle
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import SecretFault, secret_bytes, secret_text
-from moorage.openstack.sql_account import Account
+from moorage.openstack.database.sql_account import Account
 from moorage.openstack.trial import database
 from moorage.openstack.trial.connection import Connection, Unusable
 from moorage.openstack.trial.decide import Live, Omission, Trial, connection_in_effect

@@ -34,14 +34,14 @@ from moorage.core.meta import text_at
 from moorage.core.secret import SecretText
 from moorage.http.client import Call, Servers
 from moorage.http.errors import HttpError
-from moorage.openstack.health import TIMEOUT, check_api, health_probe
 from moorage.openstack.identity.errors import IdentityError, Unauthorized
 from moorage.openstack.identity.requests import Caller
 from moorage.openstack.identity.tokens import Login, Tokens
-from moorage.openstack.jobs import job_state
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, JOB
-from moorage.openstack.public_endpoint import is_published, public_endpoint_probe
 from moorage.openstack.trial.connection import Connection
+from moorage.openstack.workloads.health import TIMEOUT, check_api, health_probe
+from moorage.openstack.workloads.jobs import job_state
+from moorage.openstack.workloads.public_endpoint import is_published, public_endpoint_probe
 from moorage.render.ini import read_ini
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.lockouts import Credential

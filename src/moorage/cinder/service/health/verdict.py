@@ -12,7 +12,7 @@ from moorage.core.health import Check, Result, health_of
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject
 from moorage.openstack.kinds import DEPLOYMENT
-from moorage.openstack.pods import API
+from moorage.openstack.workloads.pods import API
 
 API_REQUEST: Final = "APIRequest"
 LOGIN_REFUSED: Final = "ServiceUserRefused"

@@ -11,9 +11,9 @@ from moorage.cinder.types.service import KIND, Cinder, CinderSpec
 from moorage.core.edits import Edit, held_warnings
 from moorage.core.meta import JsonObject
 from moorage.core.urls import url_fault, without_user
-from moorage.openstack.edits import database_edits, option_edits
-from moorage.openstack.lost_lines import Kept, Lines, lost_lines
-from moorage.openstack.options import Sections, normalized
+from moorage.openstack.config.edits import database_edits, option_edits
+from moorage.openstack.config.lost_lines import Kept, Lines, lost_lines
+from moorage.openstack.config.options import Sections, normalized
 
 _NAMES: Final = {
     ("DEFAULT", "volume_name_template"): "volume-%s",

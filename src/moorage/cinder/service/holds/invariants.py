@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from moorage.cinder.types.service import CinderSpec
 from moorage.openstack import validation
-from moorage.openstack.disruption import check_budget
+from moorage.openstack.workloads.disruption import check_budget
 from moorage.schema.fielderror import FieldError
 
 

@@ -11,9 +11,10 @@ from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.monitor import scheduler_monitor
 from moorage.cinder.workload.names import SCHEDULER
 from moorage.core.meta import JsonObject
-from moorage.openstack import jobs, workloads
-from moorage.openstack.database import database_identity
-from moorage.openstack.pods import API, api_container
+from moorage.openstack.database.connection import database_identity
+from moorage.openstack.workloads import jobs
+from moorage.openstack.workloads import manifests as workloads
+from moorage.openstack.workloads.pods import API, api_container
 
 DB_SYNC: Final = "db-sync"
 DB_MIGRATE: Final = "db-migrate"

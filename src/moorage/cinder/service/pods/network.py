@@ -17,8 +17,8 @@ from moorage.cinder.service.state import CinderState
 from moorage.cinder.types.service import PROFILE, Cinder, CinderSpec
 from moorage.cinder.workload.pods import MONITOR_PORT
 from moorage.core.meta import JsonObject, text_at
-from moorage.openstack import workloads
 from moorage.openstack.kinds import NETWORK_POLICY
+from moorage.openstack.workloads import manifests
 
 _CEPH_MONITOR_PORTS: Final = (3300, 6789)
 _CEPH_DAEMON_PORTS: Final = range(6800, 7569)
@@ -90,10 +90,10 @@ def network_policy(
     if backup and backup.nfs:
         ports |= _nfs_ports(backup.nfs.mount_options)
 
-    policy = workloads.network_policy(
+    policy = manifests.network_policy(
         cinder.instance, spec.network_policy, ingress=[PROFILE.port], egress=ports, gateway=spec.gateway
     )
-    monitor = {"from": [workloads.OPERATOR_PEER], "ports": [{"protocol": "TCP", "port": MONITOR_PORT}]}
+    monitor = {"from": [manifests.OPERATOR_PEER], "ports": [{"protocol": "TCP", "port": MONITOR_PORT}]}
     policy["spec"]["ingress"].append(monitor)
 
     networks = [item for backend in backends for item in backend.texts("rbd", "networks")]
@@ -108,7 +108,7 @@ def network_policy(
 
 
 def _service_ports(spec: CinderSpec, brokers: Sequence[str]) -> set[int]:
-    ports = workloads.common_egress_ports(spec.database, spec.cache) | {_GLANCE_PORT, _NOVA_PORT}
+    ports = manifests.common_egress_ports(spec.database, spec.cache) | {_GLANCE_PORT, _NOVA_PORT}
     ports |= _ports([*broker_addresses(spec.messaging), *brokers])
 
     barbican = spec.key_manager.barbican.endpoint if spec.key_manager else None

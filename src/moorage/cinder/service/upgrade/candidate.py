@@ -13,10 +13,10 @@ from moorage.core.digest import json_digest
 from moorage.core.edits import is_forced
 from moorage.core.health import PROBE_AT
 from moorage.core.meta import JsonObject
-from moorage.openstack import jobs
 from moorage.openstack.releases import DOWNGRADE, FORCE_TAG, upgrade_fault
 from moorage.openstack.trial.decide import trial_suffix
 from moorage.openstack.types import Image
+from moorage.openstack.workloads import jobs
 from moorage.schema.status import stored_rejection
 
 TRIAL: Final = trial_suffix("image")

@@ -15,10 +15,10 @@ from moorage.cinder.workload.names import BACKUP
 from moorage.core.edits import CHANGE_HELD_BACK, HeldChange
 from moorage.core.meta import JsonObject, value_at
 from moorage.core.outcome import Waiting
-from moorage.openstack import jobs
 from moorage.openstack.kinds import DEPLOYMENT, JOB
 from moorage.openstack.trial.job import trial_job
 from moorage.openstack.trial.run import Step, leftover
+from moorage.openstack.workloads import jobs
 from moorage.runtime.pipeline import NOT_APPLICABLE
 
 TESTING: Final = "TestingImage"

@@ -6,8 +6,8 @@ from typing import Final
 
 from moorage.keystone.audit import findings
 from moorage.keystone.audit.snapshot import Snapshot
-from moorage.openstack import unsafe_options
 from moorage.openstack.audit.findings import Finding
+from moorage.openstack.config import unsafe_options
 
 _CHECKED: Final = re.compile(r"allow_insecure_\w+|revoke_by_id|debug_middleware|additional_primary_auth_methods")
 """Other unsafe options have a check of their own, or are ordinary in a cloud that Moorage does not deploy."""

@@ -1,7 +1,9 @@
-"""The steps that change a backend's objects in Keystone, and those for its domain."""
+"""The steps that change a backend's objects in Keystone, and those for its domain and roles."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+
+from moorage.openstack.identity.access import Grant
 
 
 class Plan:
@@ -53,6 +55,21 @@ class RequestTrial(Plan):
 
 
 DomainPlan = CreateDomain | UpdateDomain | TagDomain | DisableDomain | DeleteDomain
+
+
+@dataclass(frozen=True, slots=True)
+class GrantRoles(Plan):
+    grants: tuple[Grant, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class RevokeRoles(Plan):
+    """Revoke grants, each paired with a description for the event."""
+
+    grants: tuple[tuple[Grant, str], ...]
+
+
+RolePlan = GrantRoles | RevokeRoles
 
 
 @dataclass(frozen=True, slots=True)

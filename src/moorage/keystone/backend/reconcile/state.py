@@ -11,18 +11,18 @@ from moorage.core import conditions
 from moorage.core.conditions import Condition
 from moorage.core.edits import HeldChange
 from moorage.core.health import Health
-from moorage.keystone.backend.delivery.mount import Delivery, Mount
-from moorage.keystone.backend.delivery.proposal import Proposal
-from moorage.keystone.backend.render import VARIANTS, Projection
-from moorage.keystone.backend.settings.assignments import Assignment, assignments_of, group_names
-from moorage.keystone.backend.settings.markers import Lineage
+from moorage.keystone.backend_settings.markers import Lineage
+from moorage.keystone.backend_settings.render import VARIANTS, Projection
+from moorage.keystone.delivery.mount import Delivery, Mount
+from moorage.keystone.delivery.proposal import Proposal
+from moorage.keystone.roles.assignments import Assignment, assignments_of, group_names
+from moorage.keystone.roles.state import Obstacle, Projects, Roles
 from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, KeystoneIdentityBackend
 from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX
 from moorage.runtime.rules import Unknown
 from moorage.runtime.spec import Event
 
 from .plan import Failure
-from .role_state import Obstacle, Projects, Roles
 
 if TYPE_CHECKING:
     from moorage.openstack.identity.client import Domain, Identity

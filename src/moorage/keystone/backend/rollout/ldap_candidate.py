@@ -6,13 +6,14 @@ from moorage.core.digest import content_hash, json_digest
 from moorage.core.edits import is_forced
 from moorage.keystone.backend.clients.ldap.result import ProbeResult
 from moorage.keystone.backend.clients.ldap.target import Target, target_of
-from moorage.keystone.backend.delivery.ldap_files import MountedConfig, mounted_config
-from moorage.keystone.backend.delivery.observe_files import ldap_files, secret_versions
-from moorage.keystone.backend.render import Projection, project
-from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit
-from moorage.keystone.backend.settings.ldap.defaults import completed_options
-from moorage.keystone.backend.settings.ldap.variant import conf_key, credentials
-from moorage.keystone.backend.settings.render_inputs import STAND_IN, Data, Fault, RenderInputs
+from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit
+from moorage.keystone.backend_settings.ldap.defaults import completed_options
+from moorage.keystone.backend_settings.ldap.variant import conf_key, credentials
+from moorage.keystone.backend_settings.render import Projection, project
+from moorage.keystone.backend_settings.render_inputs import STAND_IN, Data, RenderInputs
+from moorage.keystone.connection.fault import Fault
+from moorage.keystone.delivery.ldap_files import MountedConfig, mounted_config
+from moorage.keystone.delivery.observe_files import ldap_files, secret_versions
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.render.ini import read_ini
 from moorage.runtime.context import ReconcileContext

@@ -4,7 +4,7 @@ The file is rendered from the status, so it stays the same after a restart or du
 """
 
 from moorage.keystone.backend.clients.ldap.result import ProbeResult
-from moorage.keystone.backend.settings.ldap.disabled_accounts import uses_enabled_defaults
+from moorage.keystone.backend_settings.ldap.disabled_accounts import uses_enabled_defaults
 from moorage.keystone.types.backend import DisabledAccounts, KeystoneIdentityBackend
 
 

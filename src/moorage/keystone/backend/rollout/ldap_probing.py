@@ -7,12 +7,12 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from moorage.core.health import Check, Result
-from moorage.keystone.backend.clients.caches import shared_cache
 from moorage.keystone.backend.clients.ldap.connection import addresses_of
 from moorage.keystone.backend.clients.ldap.probe import PENDING, run_probe
 from moorage.keystone.backend.clients.ldap.result import LIST_TRUNCATED, Impact, ProbeResult
 from moorage.keystone.backend.clients.ldap.target import Target
-from moorage.keystone.backend.migrations import refused_bind
+from moorage.keystone.backend_settings.migrations import refused_bind
+from moorage.keystone.connection.caches import shared_cache
 from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.lockouts import Credential

@@ -7,14 +7,14 @@ from collections.abc import Iterator
 from dataclasses import replace
 from itertools import product
 
-from moorage.keystone.backend.delivery.accepted import accepted_backend, with_fields
-from moorage.keystone.backend.delivery.approval import inputs_of
-from moorage.keystone.backend.delivery.in_effect import InEffect, has_expired, in_effect
-from moorage.keystone.backend.delivery.kept_inputs import CERTIFICATES, CREDENTIAL, DOCUMENT, with_kept
-from moorage.keystone.backend.delivery.observe_files import files_in_effect
-from moorage.keystone.backend.render import Projected, project
-from moorage.keystone.backend.settings.compare.edits import renames
-from moorage.keystone.backend.settings.render_inputs import Document, RenderInputs
+from moorage.keystone.backend_settings.compare.edits import renames
+from moorage.keystone.backend_settings.render import Projected, project
+from moorage.keystone.backend_settings.render_inputs import Document, RenderInputs
+from moorage.keystone.delivery.accepted import accepted_backend, with_fields
+from moorage.keystone.delivery.approval import inputs_of
+from moorage.keystone.delivery.in_effect import InEffect, has_expired, in_effect
+from moorage.keystone.delivery.kept_inputs import CERTIFICATES, CREDENTIAL, DOCUMENT, with_kept
+from moorage.keystone.delivery.observe_files import files_in_effect
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.runtime.context import ReconcileContext
 

@@ -8,7 +8,7 @@ from moorage.core.gate import Decision, decide
 from moorage.core.health import Check, Result
 from moorage.keystone.backend.clients.federation.endpoints import Endpoint, Role
 from moorage.keystone.backend.clients.federation.probe import CLIENT_NOT_TESTABLE, RESPONSE_UNCLEAR
-from moorage.keystone.backend.settings.causes import INPUT_PENDING, PROVIDER_REJECTS, TEST_INCONCLUSIVE
+from moorage.keystone.backend_settings.causes import INPUT_PENDING, PROVIDER_REJECTS, TEST_INCONCLUSIVE
 
 CHECKING: Final = HeldChange(INPUT_PENDING, "", "the change is being checked against the provider")
 

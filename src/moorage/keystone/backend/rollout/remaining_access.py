@@ -5,14 +5,14 @@ from collections.abc import Iterator
 from typing import Final
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.delivery.accepted import accepted_backend
-from moorage.keystone.backend.settings import causes
-from moorage.keystone.backend.settings.assignments import assignments_of
-from moorage.keystone.backend.settings.compare.edits import changed_fields
-from moorage.keystone.backend.settings.compare.effects import Effect, of_rules
-from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, path_of
-from moorage.keystone.backend.settings.ldap.disabled_accounts import ENABLED_PREFIX
+from moorage.keystone.backend_settings import causes
+from moorage.keystone.backend_settings.compare.edits import changed_fields
+from moorage.keystone.backend_settings.compare.effects import Effect, of_rules
+from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit, path_of
+from moorage.keystone.backend_settings.ldap.disabled_accounts import ENABLED_PREFIX
+from moorage.keystone.delivery.accepted import accepted_backend
 from moorage.keystone.mapping.rules import keystone_rules, value_entries
+from moorage.keystone.roles.assignments import assignments_of
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
 
 from .identity_gate import gate, with_restored_rules

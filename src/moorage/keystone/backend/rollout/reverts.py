@@ -9,10 +9,10 @@ from typing import Final
 
 from moorage.core.digest import json_digest
 from moorage.core.timestamps import format_timestamp
-from moorage.keystone.backend.delivery.accepted import accepted_backend
-from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, search_of
-from moorage.keystone.backend.settings.ldap.disabled_accounts import uses_enabled_defaults
-from moorage.keystone.backend.settings.project_roles import groups_in_use
+from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit, search_of
+from moorage.keystone.backend_settings.ldap.disabled_accounts import uses_enabled_defaults
+from moorage.keystone.delivery.accepted import accepted_backend
+from moorage.keystone.roles.project_roles import groups_in_use
 from moorage.keystone.types.backend import KeystoneIdentityBackend, ReplacedSearch, Spec
 
 _REVERT_WINDOW: Final = timedelta(days=1)

@@ -4,9 +4,9 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final
 
-from moorage.keystone.backend.settings.federation.desired import adoption_of, rules_of, same_rules
-from moorage.keystone.backend.settings.mappings.exported import has_declared_effect
-from moorage.keystone.backend.settings.mappings.simulation import Simulation, try_backend
+from moorage.keystone.backend_settings.federation.desired import adoption_of, rules_of, same_rules
+from moorage.keystone.backend_settings.mappings.exported import has_declared_effect
+from moorage.keystone.backend_settings.mappings.simulation import Simulation, try_backend
 from moorage.keystone.mapping.engine import login
 from moorage.keystone.mapping.matching import Search
 from moorage.keystone.mapping.rules import Schema, honors_domains

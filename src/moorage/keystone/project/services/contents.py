@@ -8,7 +8,7 @@ from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject, text_at
 from moorage.keystone.project.cloud import FRESH_FOR, Cloud
 from moorage.keystone.types.project import KeystoneProject
-from moorage.openstack.catalog import Endpoint
+from moorage.openstack.identity.catalog import Endpoint
 from moorage.openstack.identity.errors import IdentityError
 from moorage.openstack.identity.requests import quoted
 

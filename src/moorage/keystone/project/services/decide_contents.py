@@ -10,7 +10,7 @@ from moorage.core.meta import JsonObject
 from moorage.openstack.identity.errors import InvalidResponse
 
 if TYPE_CHECKING:
-    from moorage.openstack.catalog import Endpoint
+    from moorage.openstack.identity.catalog import Endpoint
 
 WITHOUT_DATA: Final = frozenset({
     # Keystone, and Moorage's own entries.

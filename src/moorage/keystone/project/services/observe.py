@@ -6,7 +6,7 @@ from datetime import timedelta
 from moorage.core.outcome import Waiting
 from moorage.keystone.project.cloud import Cloud
 from moorage.keystone.types.project import KeystoneProject, Service
-from moorage.openstack.catalog import Endpoint, types_with_disabled_region
+from moorage.openstack.identity.catalog import Endpoint, types_with_disabled_region
 from moorage.openstack.identity.errors import IdentityError
 
 from .decide import POLL, declared_limits, removed_keys

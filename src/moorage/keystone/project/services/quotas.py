@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 from moorage.core.meta import JsonObject, text_at
 from moorage.keystone.project.cloud import FRESH_FOR, Cloud
 from moorage.keystone.types.project import Service
-from moorage.openstack.catalog import Endpoint, NotCreated
+from moorage.openstack.identity.catalog import Endpoint, NotCreated
 from moorage.openstack.identity.requests import member, quoted
 
 from .state import Quota

@@ -8,7 +8,7 @@ from moorage.core.outcome import Waiting
 from moorage.keystone.types.project import Service
 
 if TYPE_CHECKING:
-    from moorage.openstack.catalog import Endpoint
+    from moorage.openstack.identity.catalog import Endpoint
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,7 +7,7 @@ from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.project.cloud import Cloud
-from moorage.openstack.catalog import Endpoint
+from moorage.openstack.identity.catalog import Endpoint
 from moorage.openstack.identity.errors import Conflict, NotFound
 from moorage.openstack.identity.paging import items_in
 from moorage.openstack.identity.requests import quoted

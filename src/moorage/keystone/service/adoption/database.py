@@ -14,10 +14,10 @@ from moorage.keystone.service.state import KeystoneState
 from moorage.openstack.adoption.decide import DatabaseCheck
 from moorage.openstack.adoption.job import CONSENT, SUFFIX, check_job
 from moorage.openstack.kinds import SECRET
-from moorage.openstack.pods import Volume, secret_volume
 from moorage.openstack.profile import ServiceInstance
 from moorage.openstack.trial.connection import Connection
 from moorage.openstack.trial.database import url_of
+from moorage.openstack.workloads.pods import Volume, secret_volume
 from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
 
 

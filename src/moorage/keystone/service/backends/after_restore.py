@@ -7,11 +7,10 @@ without pods, and they start once each directory's edit has passed its test or i
 from moorage.core.listing import join_limited
 from moorage.core.outcome import Waiting
 from moorage.core.pause import PAUSED, is_stopped_by_restore
+from moorage.keystone.delivery.attached import AttachedBackend
 from moorage.keystone.service.state import KeystoneState
 from moorage.openstack.kinds import DEPLOYMENT
 from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
-
-from .attached import AttachedBackend
 
 
 def edits_are_judged(state: KeystoneState) -> Satisfied | Waiting:

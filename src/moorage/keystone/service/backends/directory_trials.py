@@ -7,7 +7,7 @@ from typing import Final
 
 from moorage.core.meta import JsonObject, Key, annotations_of, controller_of, key_of, status_of, text_at
 from moorage.core.secret_data import secret_bytes
-from moorage.keystone.backend.delivery.trial_request import (
+from moorage.keystone.delivery.trial_request import (
     RESULT,
     ROLES,
     TRIAL_OF,
@@ -19,13 +19,13 @@ from moorage.keystone.backend.delivery.trial_request import (
 )
 from moorage.keystone.service.plan import Action, Plan, StoreResult
 from moorage.keystone.service.state import KeystoneState
-from moorage.openstack import jobs
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
 from moorage.openstack.scripts.access_change import AccessChange
 from moorage.openstack.trial.decide import Live
 from moorage.openstack.trial.job import TrialCommand, script, trial_job, trial_template
 from moorage.openstack.trial.results import Outcome, Results
 from moorage.openstack.trial.run import Run, leftover
+from moorage.openstack.workloads import jobs
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
 from moorage.runtime.spec import Index

@@ -10,10 +10,9 @@ first to a sidecar that denies everything, then to none.
 from datetime import datetime
 from typing import Final
 
+from moorage.keystone.delivery.attached import AttachedBackend
 from moorage.keystone.service.state import KeystoneState
 from moorage.openstack.kinds import DEPLOYMENT
-
-from .attached import AttachedBackend
 
 NEW_BACKEND_SECONDS: Final = 10.0
 """A skipped backend younger than this is expected to become ready by itself."""

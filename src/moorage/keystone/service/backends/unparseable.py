@@ -10,12 +10,9 @@ from dataclasses import replace
 from pydantic import ValidationError
 
 from moorage.core.meta import JsonObject, Key, text_at
-from moorage.keystone.backend.delivery.ldap_files import mounted_config
-from moorage.keystone.backend.delivery.observe_files import data_of, mounted_secret
-from moorage.keystone.backend.delivery.unparseable import without_spec
-from moorage.keystone.backend.settings.ldap.variant import ca_key, conf_key
-from moorage.keystone.service.federation.options import FederationConfig
-from moorage.keystone.service.federation.projection import (
+from moorage.keystone.backend_settings.ldap.variant import ca_key, conf_key
+from moorage.keystone.delivery.apache.options import FederationConfig
+from moorage.keystone.delivery.apache.projection import (
     BASE_KEY,
     CONFIG_VOLUME,
     MELLON_VOLUME,
@@ -24,14 +21,16 @@ from moorage.keystone.service.federation.projection import (
     Mount,
     digest_key,
 )
+from moorage.keystone.delivery.attached import AttachedBackend
+from moorage.keystone.delivery.ldap_files import mounted_config
+from moorage.keystone.delivery.observe_files import data_of, mounted_secret
+from moorage.keystone.delivery.unparseable import without_spec
 from moorage.keystone.service.render import Inputs
 from moorage.keystone.types.backend import CONFIG_PROJECTED, FEDERATION_OBJECTS_READY, Domain, KeystoneRef, Spec
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT
 from moorage.render.ini import read_ini
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.parsing import describe
-
-from .attached import AttachedBackend
 
 
 class _NotRecoverable(Exception):

@@ -4,9 +4,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from moorage.keystone.types.service import Keystone
-from moorage.openstack.option_names import Names, by_version, hint, of_any_version
-from moorage.openstack.option_types import OptionTypes
-from moorage.openstack.oslo import matching_options
+from moorage.openstack.config.option_names import Names, by_version, hint, of_any_version
+from moorage.openstack.config.option_types import OptionTypes
+from moorage.openstack.config.oslo import matching_options
 
 _PACKAGE: Final = "moorage.keystone.service"
 _ANY_SECTION: Final = frozenset({"remote_id_attribute"})

@@ -6,20 +6,14 @@ from typing import Final
 
 from moorage.core.edits import HeldChange, held_edits, is_forced, revision_of
 from moorage.core.meta import JsonObject
+from moorage.keystone.delivery.apache.options import CALLBACK_FILE, CALLBACK_PAGE, FederationConfig, trusted_dashboard
 from moorage.keystone.service.connections.cache import cache_files
-from moorage.keystone.service.federation.options import (
-    CALLBACK_FILE,
-    CALLBACK_PAGE,
-    FederationConfig,
-    trusted_dashboard,
-)
 from moorage.keystone.service.holds.edits import identity_edits
 from moorage.keystone.types.service import KIND, PROFILE, Keystone
-from moorage.openstack.database_sessions import RECYCLE_SECONDS, connection_parameters, is_mysql
-from moorage.openstack.lost_lines import Kept, Lines, lost_lines
-from moorage.openstack.option_lists import LOUDER_LOG, UNUSED_CACHE, OwnList, rendered_list
-from moorage.openstack.options import Sections, allowed, ignored_options, unreadable_message
-from moorage.openstack.oslo import (
+from moorage.openstack.config.lost_lines import Kept, Lines, lost_lines
+from moorage.openstack.config.option_lists import LOUDER_LOG, UNUSED_CACHE, OwnList, rendered_list
+from moorage.openstack.config.options import Sections, allowed, ignored_options, unreadable_message
+from moorage.openstack.config.oslo import (
     LOGGING_FILE,
     NO_DATABASE,
     POLICY_FILE,
@@ -33,6 +27,7 @@ from moorage.openstack.oslo import (
     policy_rules,
     shadowing_files,
 )
+from moorage.openstack.database.sessions import RECYCLE_SECONDS, connection_parameters, is_mysql
 from moorage.openstack.types import Logging, Middleware
 from moorage.render.ini import UnsafeValue, read_ini, render_ini
 

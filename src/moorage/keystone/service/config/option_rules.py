@@ -9,10 +9,10 @@ from moorage.core.edits import held_warnings
 from moorage.core.meta import JsonObject
 from moorage.keystone.service.holds.edits import identity_edits, risky_edits
 from moorage.keystone.types.service import KIND, Keystone
-from moorage.openstack.lost_lines import Lines, lost_lines
-from moorage.openstack.option_lists import dropped_entries
-from moorage.openstack.option_types import FALSE_WORDS
-from moorage.openstack.options import check_option, config_map_warnings, normalized
+from moorage.openstack.config.lost_lines import Lines, lost_lines
+from moorage.openstack.config.option_lists import dropped_entries
+from moorage.openstack.config.option_types import FALSE_WORDS
+from moorage.openstack.config.options import check_option, config_map_warnings, normalized
 from moorage.openstack.releases import version_of_tag
 from moorage.schema.fielderror import FieldError, forbidden
 
@@ -90,7 +90,7 @@ def _check_default_directory(keystone: Keystone, config: Mapping[str, Mapping[st
     """Check a directory that extraConfig attaches without a backend."""
     if config.get("identity", {}).get("driver") != "ldap":
         return
-    from moorage.keystone.backend.settings.compare.advisories import enabled_flag_warning
+    from moorage.keystone.backend_settings.compare.advisories import enabled_flag_warning
 
     tag = keystone.spec.image.tag or ""
     if why := enabled_flag_warning(config.get("ldap", {}), keystone.metadata.name, tag):

@@ -5,8 +5,8 @@ from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.types.service import PROFILE, Keystone
-from moorage.openstack.pods import Volume
 from moorage.openstack.types import DEFAULT_CACHE
+from moorage.openstack.workloads.pods import Volume
 
 PAUSE_SUFFIX: Final = "cache-pause"
 """The ConfigMap that exists while pods with different cache settings may run."""

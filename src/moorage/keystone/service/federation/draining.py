@@ -3,7 +3,7 @@
 from typing import Final
 
 from moorage.keystone.types.service import KeystoneSpec
-from moorage.openstack import uwsgi
+from moorage.openstack.workloads import uwsgi
 
 SHARED: Final = "/run/keystone"
 """A directory that both containers mount."""

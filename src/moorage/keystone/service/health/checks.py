@@ -11,21 +11,22 @@ from moorage.core import cron
 from moorage.core.health import PROBE_AT, Check, Result, pending
 from moorage.core.meta import JsonObject, status_of, text_at, value_at
 from moorage.http.errors import HttpError
-from moorage.keystone.backend.clients.caches import tokens_of
-from moorage.keystone.backend.clients.keystone.deployed import password_of, shared_login
+from moorage.keystone.connection.caches import tokens_of
+from moorage.keystone.connection.deployed import password_of, shared_login
+from moorage.keystone.delivery.apache.proxy import HEALTH_CHECK_PATH
 from moorage.keystone.project.undeclared import check_projects
 from moorage.keystone.service import metrics
 from moorage.keystone.service.config.conf import declared_options
-from moorage.keystone.service.federation.proxy import HEALTH_CHECK_PATH
 from moorage.keystone.service.holds.probed_settings import url_probe
 from moorage.keystone.service.keys.repository import version_of
 from moorage.keystone.service.pods.manifests import bootstrap
 from moorage.keystone.service.state import KeystoneState
 from moorage.keystone.service.upgrade.progress import owned
 from moorage.keystone.types.service import KIND, AdminLogin, Keystone
-from moorage.openstack.database import database_name
-from moorage.openstack.database_sessions import is_mysql
-from moorage.openstack.health import TIMEOUT, check_api, health_probe, unhealthy
+from moorage.openstack.config.options import normalized
+from moorage.openstack.config.policy import can_parse
+from moorage.openstack.database.connection import database_name
+from moorage.openstack.database.sessions import is_mysql
 from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.openstack.identity.errors import (
     Forbidden,
@@ -37,11 +38,10 @@ from moorage.openstack.identity.errors import (
     Unauthorized,
     Unreachable,
 )
-from moorage.openstack.jobs import input_hash, job_state
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
-from moorage.openstack.options import normalized
-from moorage.openstack.policy import can_parse
-from moorage.openstack.public_endpoint import NAME as PUBLIC_ENDPOINT
+from moorage.openstack.workloads.health import TIMEOUT, check_api, health_probe, unhealthy
+from moorage.openstack.workloads.jobs import input_hash, job_state
+from moorage.openstack.workloads.public_endpoint import NAME as PUBLIC_ENDPOINT
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.failures.pod_failures import SERVING
 from moorage.runtime.probes import Probe

@@ -11,7 +11,7 @@ from typing import Final
 
 from moorage.core.health import Check, Result
 from moorage.keystone.types.service import PROFILE
-from moorage.openstack.database_sessions import RECYCLE_SECONDS
+from moorage.openstack.database.sessions import RECYCLE_SECONDS
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import IdentityError, NotConnected, NotFound, ServerFailed, Unreachable
 from moorage.openstack.identity.requests import quoted

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from moorage.core.edits import Edit
-from moorage.openstack.edits import option_edits
-from moorage.openstack.options import Sections
+from moorage.openstack.config.edits import option_edits
+from moorage.openstack.config.options import Sections
 
 _IDENTITY: Final = {
     ("identity", "driver"): "sql",

@@ -7,8 +7,8 @@ from pydantic import ValidationError
 
 from moorage.core.edits import FORCE_ROLLOUT, Edit, is_forced, revision_of
 from moorage.core.meta import JsonObject, value_at
+from moorage.keystone.delivery.apache.options import trusted_dashboard
 from moorage.keystone.service.config.conf import declared_options
-from moorage.keystone.service.federation.options import trusted_dashboard
 from moorage.keystone.types.service import Federation, Keystone
 
 IMAGE: Final = "spec.federation.proxyImage"

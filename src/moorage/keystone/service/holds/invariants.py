@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from moorage.keystone.types.service import Keystone, KeystoneSpec
 from moorage.openstack import validation
-from moorage.openstack.disruption import check_budget
+from moorage.openstack.workloads.disruption import check_budget
 from moorage.schema.fielderror import FieldError, forbidden
 
 

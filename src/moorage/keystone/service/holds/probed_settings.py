@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 from moorage.core.urls import url_fault
 from moorage.keystone.service.render import Inputs
 from moorage.keystone.types.service import PROFILE, PUBLIC_ENDPOINT_READY
-from moorage.openstack import public_endpoint
+from moorage.openstack.workloads import public_endpoint
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.probes import Probe
 

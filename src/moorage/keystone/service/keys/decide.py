@@ -20,8 +20,8 @@ from moorage.keystone.service.plan import CommitKeys, GenerateKeys, Plan, StageK
 from moorage.keystone.service.pods.manifests import credential_migrate
 from moorage.keystone.service.state import KeystoneState
 from moorage.keystone.types.service import KeyRepository, KeystoneSpec
-from moorage.openstack.jobs import JobReasons, input_hash, job_state
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
+from moorage.openstack.workloads.jobs import JobReasons, input_hash, job_state
 from moorage.runtime.children import Remove
 from moorage.runtime.pipeline import Satisfied
 

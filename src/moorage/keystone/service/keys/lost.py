@@ -8,7 +8,7 @@ from typing import Final
 
 from moorage.core.digest import json_digest
 from moorage.core.edits import HeldChange, is_forced
-from moorage.keystone.backend.settings.federation.sidecar import PAIR_SUFFIX
+from moorage.keystone.backend_settings.federation.sidecar import PAIR_SUFFIX
 from moorage.keystone.service.state import KeystoneState
 from moorage.openstack.kinds import SECRET
 

@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator
 from typing import Final
 
 from moorage.core.meta import JsonObject, Key, ResourceType, ref_of, text_at
-from moorage.keystone.backend.settings.federation.sidecar import PAIR_SUFFIX
+from moorage.keystone.backend_settings.federation.sidecar import PAIR_SUFFIX
 from moorage.keystone.types.service import PROFILE
 from moorage.openstack.kinds import PVC, SECRET
 from moorage.runtime.retention import PatchOwner, Retention

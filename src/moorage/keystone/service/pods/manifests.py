@@ -3,13 +3,14 @@
 from typing import Final, Literal
 
 from moorage.core.meta import JsonObject
+from moorage.keystone.delivery.apache.sp_metadata import SpMetadata
 from moorage.keystone.key_pair import CERTIFICATE, KEY, Pair
 from moorage.keystone.service.connections.sqlite_lock import with_write_lock
 from moorage.keystone.service.federation import pods as federated_pods
-from moorage.keystone.service.federation.sp_metadata import SpMetadata
 from moorage.keystone.types.service import PROFILE, Keystone
-from moorage.openstack import jobs, workloads
-from moorage.openstack.database import database_identity
+from moorage.openstack.database.connection import database_identity
+from moorage.openstack.workloads import jobs
+from moorage.openstack.workloads import manifests as workloads
 
 from . import templates as pods
 

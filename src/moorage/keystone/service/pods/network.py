@@ -8,11 +8,11 @@ from urllib.parse import urlsplit
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.addresses import PORT
-from moorage.keystone.backend.settings.render_inputs import Document
-from moorage.keystone.service.backends.attached import AttachedBackend
+from moorage.keystone.backend_settings.render_inputs import Document
+from moorage.keystone.delivery.attached import AttachedBackend
 from moorage.keystone.service.federation import pods as federated_pods
 from moorage.keystone.types.service import Keystone
-from moorage.openstack import workloads
+from moorage.openstack.workloads import manifests
 
 _LDAP_PORTS: Final = {"ldap": 389, "ldaps": 636}
 
@@ -38,7 +38,7 @@ def network_policy(
     desired = keystone.spec.network_policy
     if desired is None:
         return None
-    return workloads.network_policy(
+    return manifests.network_policy(
         keystone.instance,
         desired,
         ingress=serving.ports,
@@ -49,7 +49,7 @@ def network_policy(
 
 
 def _egress_ports(keystone: Keystone, backends: Iterable[AttachedBackend]) -> set[int]:
-    found = workloads.common_egress_ports(keystone.spec.database, keystone.spec.cache)
+    found = manifests.common_egress_ports(keystone.spec.database, keystone.spec.cache)
     for item in backends:
         if item.terminating:
             continue

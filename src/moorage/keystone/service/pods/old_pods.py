@@ -8,12 +8,12 @@ from moorage.core import cron
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 from moorage.keystone.addresses import PORT, SAML_SUFFIX
+from moorage.keystone.delivery.apache.projection import CONFIG_VOLUME
 from moorage.keystone.service.federation import pods as federated_pods
-from moorage.keystone.service.federation.projection import CONFIG_VOLUME
 from moorage.keystone.service.render import workload
 from moorage.keystone.service.state import KeystoneState, mounted
 from moorage.openstack.kinds import DEPLOYMENT, NETWORK_POLICY, SERVICE
-from moorage.openstack.workloads import allowed_ports
+from moorage.openstack.workloads.manifests import allowed_ports
 from moorage.render.bundle import Bundle
 from moorage.runtime.drift import contains
 from moorage.runtime.projection import rolled_out

@@ -7,12 +7,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.settings.ldap.trust import SYSTEM_CA_DIR
-from moorage.keystone.service.backends.domains import CA_BUNDLE_KEY
+from moorage.keystone.backend_settings.ldap.trust import SYSTEM_CA_DIR
+from moorage.keystone.delivery.domains import CA_BUNDLE_KEY
 from moorage.keystone.service.config.conf import CREDENTIAL_KEYS, DOMAINS, FERNET_KEYS
 from moorage.keystone.service.connections.cache import cache_env, cache_volumes, manage_program
 from moorage.keystone.types.service import PROFILE, Keystone
-from moorage.openstack.pods import (
+from moorage.openstack.workloads.pods import (
     TMP,
     Volume,
     api_container,

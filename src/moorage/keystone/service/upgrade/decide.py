@@ -11,8 +11,8 @@ from moorage.keystone.service.connections import trials as connections
 from moorage.keystone.service.plan import Plan
 from moorage.keystone.service.pods import manifests
 from moorage.keystone.service.state import KeystoneState
-from moorage.openstack.jobs import JobReasons
 from moorage.openstack.kinds import DEPLOYMENT, JOB
+from moorage.openstack.workloads.jobs import JobReasons
 from moorage.runtime.children import Remove
 from moorage.runtime.failures.pod_failures import SERVING, with_rollout_causes
 from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied

@@ -11,9 +11,9 @@ from moorage.keystone.addresses import SAML_SUFFIX
 from moorage.keystone.service.pods import manifests
 from moorage.keystone.service.state import KeystoneState
 from moorage.keystone.types.service import PROFILE
-from moorage.openstack.jobs import input_hash, job_state
 from moorage.openstack.kinds import CRON_JOB, DEPLOYMENT, JOB
 from moorage.openstack.releases import major_of_tag
+from moorage.openstack.workloads.jobs import input_hash, job_state
 from moorage.runtime.projection import rolled_out
 
 from .admission import release_fault

@@ -7,10 +7,10 @@ from enum import StrEnum
 from typing import Final
 
 from moorage.core.meta import JsonObject, text_at
-from moorage.keystone.backend.settings.federation.sidecar import FLOWS, base_of, redirect_path
-from moorage.keystone.backend.settings.oidc.variant import metadata_url
-from moorage.keystone.backend.settings.render_inputs import FilesInEffect
-from moorage.keystone.backend.settings.saml.metadata import sign_on_url
+from moorage.keystone.backend_settings.federation.sidecar import FLOWS, base_of, redirect_path
+from moorage.keystone.backend_settings.oidc.variant import metadata_url
+from moorage.keystone.backend_settings.render_inputs import FilesInEffect
+from moorage.keystone.backend_settings.saml.metadata import sign_on_url
 from moorage.keystone.types.federation import Oidc, OidcEndpoints, Saml
 
 BASIC: Final = "client_secret_basic"

@@ -15,10 +15,10 @@ from moorage.core.health import Check, Result
 from moorage.core.meta import text_at
 from moorage.http.sessions import Sessions
 from moorage.http.ssrf import FetchFailed, Reply, UnusableRoots
-from moorage.keystone.backend.settings.render_inputs import DOCUMENT_LIMIT
+from moorage.keystone.backend_settings.render_inputs import DOCUMENT_LIMIT
+from moorage.keystone.delivery.metadata_cache import HINT
 
 from .endpoints import POST, Client, Endpoint, Role, json_object
-from .metadata_cache import HINT
 
 CLIENT_REJECTED: Final = "ClientRejected"
 CLIENT_NOT_TESTABLE: Final = "ClientNotTestable"

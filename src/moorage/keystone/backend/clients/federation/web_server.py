@@ -8,9 +8,9 @@ from urllib.parse import parse_qs, urljoin, urlsplit
 from moorage.core import json as wire
 from moorage.http.client import Call, Servers
 from moorage.http.errors import HttpError
-from moorage.keystone.backend.settings.federation.desired import DesiredObjects
-from moorage.keystone.backend.settings.federation.sidecar import LUA_CHECK_PATH, NO_LUA, base_of, websso_path
-from moorage.keystone.backend.settings.render_inputs import Document
+from moorage.keystone.backend_settings.federation.desired import DesiredObjects
+from moorage.keystone.backend_settings.federation.sidecar import LUA_CHECK_PATH, NO_LUA, base_of, websso_path
+from moorage.keystone.backend_settings.render_inputs import Document
 from moorage.keystone.types.external import KOLLA_STEPS, ExternalKeystone
 from moorage.keystone.types.federation import Oidc, Saml
 

@@ -12,9 +12,9 @@ from ldap3 import BASE, DEREF_NEVER, LEVEL, SUBTREE, Connection
 from ldap3.core import results
 from ldap3.core.exceptions import LDAPException
 
-from moorage.keystone.backend.settings.compare.effects import Effect
-from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit
-from moorage.keystone.backend.settings.ldap.stored import effective_options
+from moorage.keystone.backend_settings.compare.effects import Effect
+from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit
+from moorage.keystone.backend_settings.ldap.stored import effective_options
 from moorage.keystone.types.federation import MAX_GROUPS
 from moorage.openstack.scripts.access_change import Person, Samples
 from moorage.openstack.scripts.directory_sample import Found, SampledDirectory, Sought, compare, equals

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING, Final
 
-from moorage.keystone.backend.settings.ldap.disabled_accounts import ACCOUNT_CONTROL, ACCOUNT_LOCK
+from moorage.keystone.backend_settings.ldap.disabled_accounts import ACCOUNT_CONTROL, ACCOUNT_LOCK
 
 if TYPE_CHECKING:
     from ldap3 import Connection

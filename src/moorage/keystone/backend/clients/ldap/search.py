@@ -11,7 +11,7 @@ from ldap3.core import results
 from ldap3.core.exceptions import LDAPException, LDAPInvalidFilterError
 
 from moorage.core.remote_errors import redact
-from moorage.keystone.backend.settings.ldap.disabled_accounts import FLAGS, KNOWS_LOCK
+from moorage.keystone.backend_settings.ldap.disabled_accounts import FLAGS, KNOWS_LOCK
 from moorage.keystone.types.backend import DisabledAccounts
 
 from .limits import limit_advice, list_limit

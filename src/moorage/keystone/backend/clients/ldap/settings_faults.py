@@ -10,7 +10,7 @@ from ldap3 import LEVEL, NO_ATTRIBUTES, SUBTREE, Connection
 from ldap3.core import results
 from ldap3.utils.conv import escape_filter_chars
 
-from moorage.keystone.backend.settings.ldap.disabled_accounts import ENABLED, FLAGS, as_lines
+from moorage.keystone.backend_settings.ldap.disabled_accounts import ENABLED, FLAGS, as_lines
 
 from .limits import PAGE_REFUSALS
 from .products import RootEntry

@@ -5,8 +5,8 @@ from collections.abc import Iterator
 from pydantic import ValidationError
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.settings.adoption import deletes_users, on_delete
-from moorage.keystone.backend.settings.federation.desired import applied_of
+from moorage.keystone.backend_settings.adoption import deletes_users, on_delete
+from moorage.keystone.backend_settings.federation.desired import applied_of
 from moorage.keystone.types.backend import CHANGE_HELD_BACK, KIND, KeystoneIdentityBackend
 
 

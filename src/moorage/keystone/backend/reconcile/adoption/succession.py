@@ -12,13 +12,13 @@ from typing import TYPE_CHECKING
 from moorage.core.digest import json_digest
 from moorage.core.edits import ID_REVISION_PREFIX, HeldChange, is_forced
 from moorage.core.urls import without_user
-from moorage.keystone.backend.delivery.accepted import accepted_backend
 from moorage.keystone.backend.reconcile.plan import TagDomain
 from moorage.keystone.backend.reconcile.state import DEFAULT_DOMAIN_ID, BackendState, Lookup
-from moorage.keystone.backend.settings import causes, markers
-from moorage.keystone.backend.settings.compare.edits import id_attribute, id_sources
-from moorage.keystone.backend.settings.federation.sidecar import federated, provider_name
-from moorage.keystone.backend.settings.ldap.disabled_accounts import enabled_options
+from moorage.keystone.backend_settings import causes, markers
+from moorage.keystone.backend_settings.compare.edits import id_attribute, id_sources
+from moorage.keystone.backend_settings.federation.sidecar import federated, provider_name
+from moorage.keystone.backend_settings.ldap.disabled_accounts import enabled_options
+from moorage.keystone.delivery.accepted import accepted_backend
 
 from .owners import is_reclaimed
 

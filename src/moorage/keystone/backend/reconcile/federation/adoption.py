@@ -12,12 +12,12 @@ from moorage.keystone.backend.reconcile.adoption.decide import (
 from moorage.keystone.backend.reconcile.adoption.owners import was_adopted
 from moorage.keystone.backend.reconcile.adoption.release import refuse_restore
 from moorage.keystone.backend.reconcile.rule import OBJECT_POLL, RuleResult
-from moorage.keystone.backend.settings import markers
-from moorage.keystone.backend.settings.adoption import on_delete
-from moorage.keystone.backend.settings.compare.effects import are_equivalent
-from moorage.keystone.backend.settings.federation.desired import DesiredObjects, adoption_of, marker
-from moorage.keystone.backend.settings.federation.kept_schema import saved_mapping
-from moorage.keystone.backend.settings.federation.objects import FederationObjects
+from moorage.keystone.backend_settings import markers
+from moorage.keystone.backend_settings.adoption import on_delete
+from moorage.keystone.backend_settings.compare.effects import are_equivalent
+from moorage.keystone.backend_settings.federation.desired import DesiredObjects, adoption_of, marker
+from moorage.keystone.backend_settings.federation.kept_schema import saved_mapping
+from moorage.keystone.backend_settings.federation.objects import FederationObjects
 from moorage.keystone.mapping.rules import Schema, revokes_roles, version_for
 from moorage.keystone.types.backend import AdoptedProvider, Adoption
 from moorage.openstack.identity.federation_models import MappingRules, Protocol

@@ -10,9 +10,9 @@ from typing import Any, Final
 from moorage.core.pause import PAUSE
 from moorage.keystone.backend.reconcile.plan import Failure
 from moorage.keystone.backend.reconcile.roles.apply import for_each, with_error
-from moorage.keystone.backend.settings import markers
-from moorage.keystone.backend.settings.federation.objects import FederationObjects, SchemaRefusal
-from moorage.keystone.backend.settings.mappings.stored_size import size_problem
+from moorage.keystone.backend_settings import markers
+from moorage.keystone.backend_settings.federation.objects import FederationObjects, SchemaRefusal
+from moorage.keystone.backend_settings.mappings.stored_size import size_problem
 from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY
 from moorage.openstack.identity.client import Conflict, Identity, NotFound
 from moorage.openstack.identity.errors import NotConnected, ProxyError, Refused, ServerFailed, Unreachable

@@ -6,7 +6,7 @@ The provider's marker changes last in both directions, so an interrupted step is
 from typing import Any, Final
 
 from moorage.keystone.backend.reconcile.adoption.succession import source_digest
-from moorage.keystone.backend.settings import markers
+from moorage.keystone.backend_settings import markers
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.federation_models import IdentityProvider
 from moorage.runtime.spec import Event

@@ -16,8 +16,8 @@ from urllib.parse import unquote
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend.reconcile.roles.apply import for_each
-from moorage.keystone.backend.reconcile.roles.protection import essential_holders
 from moorage.keystone.mapping.direct_roles import by_real_id, role_holders
+from moorage.keystone.roles.last_administrator import essential_holders
 from moorage.openstack.identity.access import role_path, scope_in
 from moorage.openstack.identity.client import Identity, NotFound
 from moorage.openstack.identity.directory import is_mapped_id

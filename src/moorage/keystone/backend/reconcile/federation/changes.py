@@ -7,12 +7,12 @@ from moorage.core.edits import Edit
 from moorage.core.meta import JsonObject
 from moorage.core.urls import without_user
 from moorage.keystone.backend.reconcile.adoption.decide import may
-from moorage.keystone.backend.settings.assignments import Assignment
-from moorage.keystone.backend.settings.compare.edits import id_source
-from moorage.keystone.backend.settings.compare.effects import Effect, of_mappings, of_rules
-from moorage.keystone.backend.settings.federation import remote_id_variables
-from moorage.keystone.backend.settings.mappings.schema_version import declared_version
+from moorage.keystone.backend_settings.compare.edits import id_source
+from moorage.keystone.backend_settings.compare.effects import Effect, of_mappings, of_rules
+from moorage.keystone.backend_settings.federation import remote_id_variables
+from moorage.keystone.backend_settings.mappings.schema_version import declared_version
 from moorage.keystone.mapping.rules import SCHEMA_1
+from moorage.keystone.roles.assignments import Assignment
 from moorage.keystone.types.backend import Spec
 
 from .state import FederationState

@@ -4,7 +4,7 @@ from typing import Final
 
 from moorage.core.edits import HeldChange
 from moorage.core.outcome import Stalled, Waiting
-from moorage.keystone.backend.reconcile.role_state import RolePlan
+from moorage.keystone.backend.reconcile.plan import RolePlan
 from moorage.keystone.backend.reconcile.roles.decide import (
     names_are_resolved,
     requests_for_projects_worked,
@@ -13,10 +13,10 @@ from moorage.keystone.backend.reconcile.roles.decide import (
 )
 from moorage.keystone.backend.reconcile.roles.ownership import no_undeclared_role_remains
 from moorage.keystone.backend.reconcile.rule import OBJECT_POLL, RuleResult, Rules, failed
-from moorage.keystone.backend.settings.causes import REMOVES_ASSIGNMENTS, outcome_of, stored_hold
-from moorage.keystone.backend.settings.federation.desired import why_no_rules
-from moorage.keystone.backend.settings.federation.objects import SchemaRefusal
-from moorage.keystone.backend.settings.mappings.schema_version import defaults_to_schema_3, permanent_roles_line
+from moorage.keystone.backend_settings.causes import REMOVES_ASSIGNMENTS, outcome_of, stored_hold
+from moorage.keystone.backend_settings.federation.desired import why_no_rules
+from moorage.keystone.backend_settings.federation.objects import SchemaRefusal
+from moorage.keystone.backend_settings.mappings.schema_version import defaults_to_schema_3, permanent_roles_line
 from moorage.keystone.mapping.rules import grants_project_roles
 
 from .adoption import provider_is_adopted

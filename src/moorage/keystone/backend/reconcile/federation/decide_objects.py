@@ -8,10 +8,9 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from moorage.core.outcome import Waiting
-from moorage.keystone.backend.reconcile.plan import DomainPlan
-from moorage.keystone.backend.reconcile.role_state import RolePlan
+from moorage.keystone.backend.reconcile.plan import DomainPlan, RolePlan
 from moorage.keystone.backend.reconcile.rule import OBJECT_POLL, RuleResult, Rules, evaluate, failed
-from moorage.keystone.backend.settings.federation.desired import (
+from moorage.keystone.backend_settings.federation.desired import (
     DesiredObjects,
     adoption_of,
     applied_of,
@@ -22,7 +21,7 @@ from moorage.keystone.backend.settings.federation.desired import (
     same_rules,
     why_no_rules,
 )
-from moorage.keystone.backend.settings.federation.sidecar import is_registrable
+from moorage.keystone.backend_settings.federation.sidecar import is_registrable
 from moorage.openstack.identity.federation_models import IdentityProvider, Protocol
 
 from .adoption import description_of

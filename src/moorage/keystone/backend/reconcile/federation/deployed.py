@@ -16,9 +16,9 @@ from moorage.keystone.backend.reconcile.roles.decide import (
 )
 from moorage.keystone.backend.reconcile.roles.ownership import no_undeclared_role_remains
 from moorage.keystone.backend.reconcile.rule import OBJECT_POLL, RuleResult, Rules, failed
-from moorage.keystone.backend.settings.adoption import on_delete
-from moorage.keystone.backend.settings.compare.effects import are_equivalent
-from moorage.keystone.backend.settings.mappings.exported import NOBODY, has_declared_effect, required_version
+from moorage.keystone.backend_settings.adoption import on_delete
+from moorage.keystone.backend_settings.compare.effects import are_equivalent
+from moorage.keystone.backend_settings.mappings.exported import NOBODY, has_declared_effect, required_version
 from moorage.keystone.types.external import KOLLA_STEPS
 
 from . import decide_mappings as mappings

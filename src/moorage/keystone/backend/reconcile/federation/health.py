@@ -6,7 +6,7 @@ from typing import Final
 
 from moorage.core.health import Check, Result
 from moorage.core.listing import join_limited
-from moorage.keystone.backend.settings.render_inputs import Expired
+from moorage.keystone.backend_settings.render_inputs import Expired
 from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY, KIND
 
 from .mapping_gate import OBJECT_MISSING, missing_objects

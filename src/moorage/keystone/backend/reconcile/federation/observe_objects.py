@@ -12,15 +12,15 @@ from moorage.core.meta import JsonObject
 from moorage.keystone.backend.reconcile.roles.comparison import with_other_roles
 from moorage.keystone.backend.reconcile.roles.demotions import with_demotions
 from moorage.keystone.backend.reconcile.roles.lookup import observe_roles
-from moorage.keystone.backend.settings import markers
-from moorage.keystone.backend.settings.adoption import may_adopt
-from moorage.keystone.backend.settings.federation.desired import (
+from moorage.keystone.backend_settings import markers
+from moorage.keystone.backend_settings.adoption import may_adopt
+from moorage.keystone.backend_settings.federation.desired import (
     DesiredObjects,
     adoption_of,
     applied_of,
     recorded_provider,
 )
-from moorage.keystone.backend.settings.federation.objects import FederationObjects
+from moorage.keystone.backend_settings.federation.objects import FederationObjects
 from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.federation_models import IdentityProvider, MappingRules, Protocol

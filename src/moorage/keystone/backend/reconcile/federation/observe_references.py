@@ -6,8 +6,8 @@ from datetime import datetime
 
 from moorage.core.health import Result
 from moorage.keystone.backend.reconcile.roles.binds import count_failure, lookup_attempts
-from moorage.keystone.backend.settings.assignments import group_names
 from moorage.keystone.mapping.references import Reference
+from moorage.keystone.roles.assignments import group_names
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import Forbidden, IdentityError
 from moorage.runtime.context import ReconcileContext

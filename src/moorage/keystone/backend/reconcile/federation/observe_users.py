@@ -6,8 +6,8 @@ from collections.abc import Collection, Mapping, Sequence
 from hashlib import sha256
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.settings.federation.desired import same_rules
-from moorage.keystone.backend.settings.mappings.exported import NOBODY
+from moorage.keystone.backend_settings.federation.desired import same_rules
+from moorage.keystone.backend_settings.mappings.exported import NOBODY
 from moorage.keystone.mapping.direct_roles import DirectRole, direct_role, role_holders, user_queries
 from moorage.openstack.identity.client import Identity, NotFound
 from moorage.openstack.identity.directory import is_local_id

@@ -22,10 +22,10 @@ from moorage.keystone.backend.reconcile.roles.ownership import (
 from moorage.keystone.backend.reconcile.roles.project_report import projects_status
 from moorage.keystone.backend.reconcile.roles.typos import suspected_typo
 from moorage.keystone.backend.reconcile.rule import RuleResult, Rules, evaluate
-from moorage.keystone.backend.settings import causes
-from moorage.keystone.backend.settings.adoption import is_released
-from moorage.keystone.backend.settings.federation.objects import FederationObjects
-from moorage.keystone.backend.settings.markers import is_marked_by
+from moorage.keystone.backend_settings import causes
+from moorage.keystone.backend_settings.adoption import is_released
+from moorage.keystone.backend_settings.federation.objects import FederationObjects
+from moorage.keystone.backend_settings.markers import is_marked_by
 from moorage.keystone.types.backend import (
     CHANGE_HELD_BACK,
     DOMAIN_READY,

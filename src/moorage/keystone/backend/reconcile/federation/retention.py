@@ -6,9 +6,9 @@ records how its users were identified, because a backend that identifies them di
 
 from moorage.core.digest import json_digest
 from moorage.core.edits import ID_REVISION_PREFIX, HeldChange, is_forced
-from moorage.keystone.backend.delivery.accepted import accepted_backend
 from moorage.keystone.backend.reconcile.adoption.succession import source_digest, source_fields
-from moorage.keystone.backend.settings import causes, markers
+from moorage.keystone.backend_settings import causes, markers
+from moorage.keystone.delivery.accepted import accepted_backend
 from moorage.openstack.identity.federation_models import IdentityProvider
 
 from .state import FederationState

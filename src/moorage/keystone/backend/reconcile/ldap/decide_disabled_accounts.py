@@ -5,8 +5,8 @@ from moorage.core.edits import HeldChange
 from moorage.core.outcome import Waiting
 from moorage.keystone.backend.reconcile.rule import POLL, RuleResult
 from moorage.keystone.backend.rollout.ldap_detection import recorded
-from moorage.keystone.backend.settings import causes
-from moorage.keystone.backend.settings.ldap.disabled_accounts import (
+from moorage.keystone.backend_settings import causes
+from moorage.keystone.backend_settings.ldap.disabled_accounts import (
     EVERYONE_ENABLED,
     LOCK_TIME,
     as_lines,

@@ -11,17 +11,17 @@ from dataclasses import replace
 from moorage.core.edits import is_forced
 from moorage.keystone.backend.clients.ldap.connection import ConnectionFailed
 from moorage.keystone.backend.clients.ldap.estimate import excluded_users
-from moorage.keystone.backend.delivery.ldap_files import mounted_config
-from moorage.keystone.backend.delivery.observe_files import ldap_files
-from moorage.keystone.backend.reconcile.roles.protection import essential_users
 from moorage.keystone.backend.rollout.ldap_detection import detected, recorded
-from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, section_of
-from moorage.keystone.backend.settings.ldap import api_config
-from moorage.keystone.backend.settings.ldap.disabled_accounts import (
+from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit, section_of
+from moorage.keystone.backend_settings.ldap import api_config
+from moorage.keystone.backend_settings.ldap.disabled_accounts import (
     EVERYONE_ENABLED,
     enabled_options,
     uses_enabled_defaults,
 )
+from moorage.keystone.delivery.ldap_files import mounted_config
+from moorage.keystone.delivery.observe_files import ldap_files
+from moorage.keystone.roles.last_administrator import essential_users
 from moorage.keystone.types.backend import DisabledAccounts
 from moorage.openstack.identity.client import IdentityError
 from moorage.runtime.context import ReconcileContext

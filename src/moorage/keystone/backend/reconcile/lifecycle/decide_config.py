@@ -5,8 +5,8 @@ from typing import Final
 from moorage.core.outcome import Waiting
 from moorage.keystone.backend.reconcile.rule import POLL, RuleResult
 from moorage.keystone.backend.reconcile.state import BackendState
-from moorage.keystone.backend.settings import causes
-from moorage.keystone.backend.settings.render_inputs import Fault
+from moorage.keystone.backend_settings import causes
+from moorage.keystone.connection.fault import Fault
 from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY
 from moorage.runtime.rules import Unknown
 

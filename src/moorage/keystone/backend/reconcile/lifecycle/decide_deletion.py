@@ -14,8 +14,8 @@ from moorage.keystone.backend.reconcile.state import (
     BackendState,
     Lookup,
 )
-from moorage.keystone.backend.render import VARIANTS
-from moorage.keystone.backend.settings.federation.desired import applied_of
+from moorage.keystone.backend_settings.federation.desired import applied_of
+from moorage.keystone.backend_settings.render import VARIANTS
 from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, READY
 from moorage.runtime.spec import Event, Finalized
 

@@ -8,8 +8,8 @@ from moorage.keystone.backend.reconcile.adoption.succession import Claim, claim_
 from moorage.keystone.backend.reconcile.plan import CreateDomain, DomainPlan, UpdateDomain
 from moorage.keystone.backend.reconcile.rule import OBJECT_POLL, POLL, RuleResult, Rules, evaluate
 from moorage.keystone.backend.reconcile.state import DEFAULT_DOMAIN_ID, BackendState, Lookup, domain_id_of
-from moorage.keystone.backend.settings.causes import outcome_of
-from moorage.keystone.backend.settings.reference import MISSING_KIND
+from moorage.keystone.backend_settings.causes import outcome_of
+from moorage.keystone.connection.reference import MISSING_KIND
 
 
 def domain_step[State: BackendState](

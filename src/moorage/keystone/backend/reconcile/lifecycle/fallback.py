@@ -4,11 +4,12 @@ from dataclasses import replace
 
 from moorage.core.edits import HeldChange
 from moorage.core.outcome import Waiting
-from moorage.keystone.backend.delivery.accepted import accepted_backend
 from moorage.keystone.backend.reconcile.state import BackendState
-from moorage.keystone.backend.settings import causes
-from moorage.keystone.backend.settings.compare.edits import changed_fields
-from moorage.keystone.backend.settings.render_inputs import Fault, RenderInputs
+from moorage.keystone.backend_settings import causes
+from moorage.keystone.backend_settings.compare.edits import changed_fields
+from moorage.keystone.backend_settings.render_inputs import RenderInputs
+from moorage.keystone.connection.fault import Fault
+from moorage.keystone.delivery.accepted import accepted_backend
 
 from .decide_config import has_no_conflicts
 

@@ -7,12 +7,12 @@ from collections.abc import Iterator
 from typing import Final
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.delivery.mount import Mount
-from moorage.keystone.backend.delivery.unparseable import without_spec
 from moorage.keystone.backend.reconcile.state import ConflictingBackend
-from moorage.keystone.backend.settings.compare import conflicts
-from moorage.keystone.backend.settings.compare.precedence import precedence
-from moorage.keystone.backend.settings.reference import BY_KEYSTONE, keystone_id
+from moorage.keystone.backend_settings.compare import conflicts
+from moorage.keystone.backend_settings.compare.precedence import precedence
+from moorage.keystone.connection.reference import BY_KEYSTONE, keystone_id
+from moorage.keystone.delivery.mount import Mount
+from moorage.keystone.delivery.unparseable import without_spec
 from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
 from moorage.runtime.context import ReconcileContext
 

@@ -9,20 +9,21 @@ from moorage.core import conditions
 from moorage.core.edits import HeldChange
 from moorage.core.health import health_of
 from moorage.core.meta import JsonObject, Key, is_terminating, status_of, text_at
-from moorage.keystone.backend.clients.keystone import deployed
-from moorage.keystone.backend.clients.keystone.external import api_fault, identity_of
-from moorage.keystone.backend.delivery import released_files
-from moorage.keystone.backend.delivery.mount import Delivery
-from moorage.keystone.backend.delivery.observe_files import external_keystone, mount_of
-from moorage.keystone.backend.delivery.observe_pods import old_pods_remain
 from moorage.keystone.backend.reconcile import metrics
 from moorage.keystone.backend.reconcile.adoption.succession import with_claimed_domain
 from moorage.keystone.backend.reconcile.roles.project_entries import projects_of
 from moorage.keystone.backend.reconcile.state import BackendState, KeystoneFacts, Lookup, own_ids
-from moorage.keystone.backend.render import VARIANTS, project
 from moorage.keystone.backend.rollout.ldap_removals import Removal
-from moorage.keystone.backend.settings.reference import EXTERNAL_KEYSTONES, NO_CREDENTIAL, keystone_key, keystone_type
-from moorage.keystone.backend.settings.render_inputs import Fault, RenderInputs
+from moorage.keystone.backend_settings.render import VARIANTS, project
+from moorage.keystone.backend_settings.render_inputs import RenderInputs
+from moorage.keystone.connection import deployed
+from moorage.keystone.connection.external import api_fault, identity_of
+from moorage.keystone.connection.fault import Fault
+from moorage.keystone.connection.reference import EXTERNAL_KEYSTONES, NO_CREDENTIAL, keystone_key, keystone_type
+from moorage.keystone.delivery import released_files
+from moorage.keystone.delivery.mount import Delivery
+from moorage.keystone.delivery.observe_files import external_keystone, mount_of
+from moorage.keystone.delivery.observe_pods import old_pods_remain
 from moorage.keystone.types.backend import DOMAIN_READY, READY, KeystoneIdentityBackend
 from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX, ExternalKeystone
 from moorage.keystone.types.service import KIND as KEYSTONE

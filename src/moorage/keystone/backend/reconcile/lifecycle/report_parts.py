@@ -11,15 +11,15 @@ from moorage.core.conditions import Condition
 from moorage.core.edits import HeldChange
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Failed, Outcome, Stalled, Waiting
-from moorage.keystone.backend.delivery.accepted import record as record_of
-from moorage.keystone.backend.delivery.proposal import Proposal
 from moorage.keystone.backend.reconcile.roles.ownership import retention_note
 from moorage.keystone.backend.reconcile.rule import RuleResult
 from moorage.keystone.backend.reconcile.state import BackendState
 from moorage.keystone.backend.rollout import identity_gate
-from moorage.keystone.backend.settings import causes
-from moorage.keystone.backend.settings.compare import advisories
-from moorage.keystone.backend.settings.render_inputs import Fault
+from moorage.keystone.backend_settings import causes
+from moorage.keystone.backend_settings.compare import advisories
+from moorage.keystone.connection.fault import Fault
+from moorage.keystone.delivery.accepted import record as record_of
+from moorage.keystone.delivery.proposal import Proposal
 from moorage.keystone.types.backend import (
     CHANGE_HELD_BACK,
     CONFIG_PROJECTED,

@@ -4,8 +4,8 @@ from collections import Counter
 from collections.abc import Collection
 from typing import Final
 
-from moorage.keystone.backend.reconcile.role_state import Obstacle
-from moorage.keystone.backend.settings.assignments import Assignment, assignments_of
+from moorage.keystone.roles.assignments import Assignment, assignments_of
+from moorage.keystone.roles.state import Obstacle
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 
 from .record import recorded_groups

@@ -8,11 +8,11 @@ from contextlib import suppress
 from dataclasses import replace
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.clients.caches import shared_cache
-from moorage.keystone.backend.reconcile.role_state import GROUP_NOT_FOUND, ROLE_REFUSED, Demotion, Entry
 from moorage.keystone.backend.reconcile.state import BackendState
-from moorage.keystone.backend.settings.allowed_roles import default_roles_above
-from moorage.keystone.backend.settings.assignments import Assignment
+from moorage.keystone.connection.caches import shared_cache
+from moorage.keystone.roles.allowed_roles import default_roles_above
+from moorage.keystone.roles.assignments import Assignment
+from moorage.keystone.roles.state import GROUP_NOT_FOUND, ROLE_REFUSED, Demotion, Entry
 from moorage.openstack.identity.administrators import with_implying_roles
 from moorage.openstack.identity.client import Identity, IdentityError
 from moorage.openstack.identity.names import folded

@@ -7,10 +7,10 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from moorage.core.reconcile_request import RECONCILE_AT
-from moorage.keystone.backend.clients.caches import shared_cache
-from moorage.keystone.backend.reconcile.role_state import ROLE_REFUSED, Obstacle, Roles
 from moorage.keystone.backend.reconcile.state import BackendState
-from moorage.keystone.backend.settings.assignments import Assignment, Project
+from moorage.keystone.connection.caches import shared_cache
+from moorage.keystone.roles.assignments import Assignment, Project
+from moorage.keystone.roles.state import ROLE_REFUSED, Obstacle, Roles
 from moorage.openstack.identity.access import SYSTEM, Grant, Scope
 from moorage.openstack.identity.administrators import CLOUD_WIDE_ROLES
 from moorage.openstack.identity.client import Identity

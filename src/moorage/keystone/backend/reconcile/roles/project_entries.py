@@ -4,20 +4,14 @@ from collections.abc import Callable, Iterator
 from typing import Final
 
 from moorage.core.meta import JsonObject, key_of
-from moorage.keystone.backend.reconcile.role_state import GROUP_NOT_FOUND, ROLE_REFUSED, Obstacle, Projects
 from moorage.keystone.backend.reconcile.state import BackendState
-from moorage.keystone.backend.settings.allowed_roles import AllowedRoles
-from moorage.keystone.backend.settings.assignments import Assignment, group_names
-from moorage.keystone.backend.settings.project_roles import (
-    BY_BACKEND,
-    WAITING_FOR_BACKEND,
-    ProjectRoles,
-    backend_id,
-    roles_for,
-)
-from moorage.keystone.backend.settings.reference import keystone_key, keystone_type
+from moorage.keystone.connection.reference import keystone_key, keystone_type
 from moorage.keystone.mapping.references import references_in
 from moorage.keystone.mapping.rules import keystone_rules
+from moorage.keystone.roles.allowed_roles import AllowedRoles
+from moorage.keystone.roles.assignments import Assignment, group_names
+from moorage.keystone.roles.project_roles import BY_BACKEND, WAITING_FOR_BACKEND, ProjectRoles, backend_id, roles_for
+from moorage.keystone.roles.state import GROUP_NOT_FOUND, ROLE_REFUSED, Obstacle, Projects
 from moorage.keystone.types.backend import KeystoneIdentityBackend, ProjectRolesStatus
 from moorage.keystone.types.project import KIND as PROJECT
 from moorage.runtime.spec import Caches

@@ -5,10 +5,10 @@ from collections.abc import Mapping, Sequence
 
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.reconcile.role_state import Entry, Obstacle
 from moorage.keystone.backend.reconcile.state import BackendState
-from moorage.keystone.backend.settings.assignments import Assignment
-from moorage.keystone.backend.settings.project_roles import REQUEST_FAILED, WAITING_FOR_BACKEND, ProjectRoles
+from moorage.keystone.roles.assignments import Assignment
+from moorage.keystone.roles.project_roles import REQUEST_FAILED, WAITING_FOR_BACKEND, ProjectRoles
+from moorage.keystone.roles.state import Entry, Obstacle
 from moorage.keystone.types.backend import ProjectRolesStatus
 
 from .project_entries import stored_verdict

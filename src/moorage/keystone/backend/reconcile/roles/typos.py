@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING, Final
 from moorage.core.digest import json_digest
 from moorage.core.edits import HeldChange, is_forced
 from moorage.core.listing import join_limited
-from moorage.keystone.backend.delivery.accepted import accepted_backend
-from moorage.keystone.backend.reconcile.role_state import Entry
-from moorage.keystone.backend.settings.assignments import Assignment, assignments_of, differences
-from moorage.keystone.backend.settings.causes import SUSPECTED_TYPO
+from moorage.keystone.backend_settings.causes import SUSPECTED_TYPO
+from moorage.keystone.delivery.accepted import accepted_backend
+from moorage.keystone.roles.assignments import Assignment, assignments_of, differences
+from moorage.keystone.roles.state import Entry
 
 from .ownership import claims_all_roles
 from .record import assigned, retained, undeclared, unresolved_assignments

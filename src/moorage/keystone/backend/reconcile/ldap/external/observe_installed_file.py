@@ -12,15 +12,12 @@ from typing import Final
 
 from moorage.core.edits import is_forced
 from moorage.keystone.backend.clients.ldap.estimate import estimate
-from moorage.keystone.backend.delivery.accepted import accepted_backend
 from moorage.keystone.backend.reconcile.ldap.state import DirectoryState
 from moorage.keystone.backend.reconcile.ldap.users import groups_of
-from moorage.keystone.backend.settings.compare.effects import Effect
-from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, search_options, section_of
-from moorage.keystone.backend.settings.ldap.disabled_accounts import (
-    EVERYONE_ENABLED,
-    uses_enabled_defaults,
-)
+from moorage.keystone.backend_settings.compare.effects import Effect
+from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit, search_options, section_of
+from moorage.keystone.backend_settings.ldap.disabled_accounts import EVERYONE_ENABLED, uses_enabled_defaults
+from moorage.keystone.delivery.accepted import accepted_backend
 from moorage.keystone.types.backend import InstalledFile, Leaver
 from moorage.openstack.identity.client import Identity, IdentityError
 from moorage.openstack.scripts.access_change import losses_of

@@ -1,0 +1,1 @@
+"""What commands share on a terminal: progress, work on many objects, and closed pipes."""

@@ -1,1 +1,0 @@
-"""Read which settings are approved and which files are in effect. Nothing here judges an edit."""

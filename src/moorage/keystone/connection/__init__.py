@@ -1,0 +1,1 @@
+"""Find a resource's Keystone, and log in to it."""

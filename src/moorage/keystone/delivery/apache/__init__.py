@@ -1,0 +1,1 @@
+"""Render the configuration of Apache, which performs the OIDC and SAML logins."""

@@ -1,0 +1,1 @@
+"""The rules for granting, protecting and revoking roles, which backends and projects share."""

@@ -1,0 +1,1 @@
+"""Log in to an existing cloud with clouds.yaml, as the commands do."""

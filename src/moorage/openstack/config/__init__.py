@@ -1,0 +1,1 @@
+"""Render a service's options and policy, and judge edits of them."""

@@ -1,0 +1,1 @@
+"""Connect a service to its database."""

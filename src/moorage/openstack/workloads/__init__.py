@@ -1,0 +1,1 @@
+"""Build a service's pods, Jobs and Deployments, and check that they respond."""
