@@ -352,7 +352,7 @@ moorage/delegation/tokens/rotation.py:
   functions: [withdraws]
 moorage/delegation/migrations.py:
   tests: [tests/delegation/test_migrations.py]
-moorage/delegation/controller/omissions.py:
+moorage/delegation/controller/holds.py:
   tests: [tests/delegation/controller/test_defaults.py]
   equivalent:
     - reason: Every caller has a client. The check is for the type checker.

@@ -1,4 +1,4 @@
-"""Describe a change that is held back, edits that give users new IDs or strand data, and how to force them."""
+"""Describe a change that is held back, and edits that give users new IDs or strand data."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
@@ -10,7 +10,7 @@ FORCE_ROLLOUT: Final = "moorage.internal/force-rollout"
 """Annotation whose value names the held change to roll out."""
 CHANGE_HELD_BACK: Final = "ChangeHeldBack"
 ID_REVISION_PREFIX: Final = "ids-"
-_REVISION_SEPARATOR: Final = "_"
+REVISION_SEPARATOR: Final = "_"
 _UNTESTED: Final = ("UnsafeEdit", "AdoptionDiffers", "TestInconclusive")
 """Causes that do not come from a failed test."""
 
@@ -25,6 +25,7 @@ class HeldChange(NamedTuple):
         in_effect: the running values by field path, where admission must recognize a revert. Never secret.
         rejects: identifies the settings that failed a test. Unlike a revision, it ignores edits of other fields.
         objections: the separate causes, if there are several.
+        also_forced_by: other revisions that force it too, because the annotation has room for only one decision.
     """
 
     cause: str
@@ -34,6 +35,7 @@ class HeldChange(NamedTuple):
     in_effect: Mapping[str, str] | None = None
     rejects: str = ""
     objections: tuple[HeldChange, ...] = ()
+    also_forced_by: tuple[str, ...] = ()
 
     @property
     def each(self) -> tuple[HeldChange, ...]:
@@ -92,7 +94,7 @@ def combined(changes: Iterable[HeldChange | None]) -> HeldChange | None:
 
 
 def joined_revision(*revisions: str) -> str:
-    return _REVISION_SEPARATOR.join(dict.fromkeys(filter(None, revisions)))
+    return REVISION_SEPARATOR.join(dict.fromkeys(filter(None, revisions)))
 
 
 def held_change_of(obj: Mapping[str, Any]) -> HeldChange | None:
@@ -113,7 +115,7 @@ def _from_wire(stored: Mapping[str, Any]) -> HeldChange:
 
 def is_forced(annotations: Mapping[str, str] | None, *revisions: str) -> bool:
     """Whether the annotation forces the change that one of `revisions` identifies."""
-    forced = (annotations or {}).get(FORCE_ROLLOUT, "").split(_REVISION_SEPARATOR)
+    forced = (annotations or {}).get(FORCE_ROLLOUT, "").split(REVISION_SEPARATOR)
     return any(revision in forced for revision in revisions if revision)
 
 
@@ -134,20 +136,6 @@ def revision_of(edits: Sequence[Edit]) -> str:
     """Identify exactly these edits, so that an annotation left from them forces no later one."""
     values = repr([(edit.path, edit.before, edit.after) for edit in edits])
     return f"{ID_REVISION_PREFIX}{content_hash({'edits': values.encode()})[:8]}"
-
-
-def held_warnings(edits: Sequence[Edit], annotations: Mapping[str, str] | None = None) -> list[str]:
-    """Build the admission warnings for edits that the controller holds back, unless the annotations force them.
-
-    Admission compares with the stored object, not with the running pods, so it may take a revert for an edit.
-    """
-    revision = revision_of(edits)
-    outcome = (
-        f"unless it is a revert, the change is held back until forced with the annotation {FORCE_ROLLOUT}={revision}"
-    )
-    if is_forced(annotations, revision):
-        outcome = "the change is forced, and will be rolled out"
-    return [f"{edit}; {outcome}" for edit in edits]
 
 
 def held_message(service: str, edits: Sequence[Edit]) -> str:

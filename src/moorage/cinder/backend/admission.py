@@ -9,7 +9,7 @@ from pydantic import ValidationError
 from moorage.cinder import catalog
 from moorage.cinder.types.backend import KIND, CinderBackend, CinderBackendSpec
 from moorage.cinder.validation import check_options, check_storage, cinder_of
-from moorage.core.edits import held_warnings
+from moorage.core.holds import held_warnings
 from moorage.core.meta import JsonObject, value_at
 from moorage.openstack.config.options import check_option, is_stored
 from moorage.runtime.validation import with_defaults

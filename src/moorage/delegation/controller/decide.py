@@ -9,7 +9,7 @@ from moorage.delegation.clients.models import SERVICE_GRANT, TOKEN_EXCHANGE, Cli
 from moorage.runtime.spec import Finalized
 
 from .deletion import Effect, effect_of
-from .omissions import held_change, kept_limits, stays_disabled
+from .holds import held_change, kept_limits, stays_disabled
 from .state import Observed, Write, disabled_marker, marker, retained_marker
 from .types import ADOPT, Spec, TokenRateLimit
 

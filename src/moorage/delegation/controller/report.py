@@ -9,7 +9,7 @@ from moorage.core.meta import JsonObject
 from moorage.core.outcome import Done, Outcome
 from moorage.runtime.spec import Report
 
-from .omissions import held_change
+from .holds import held_change
 from .state import Observed
 
 REASONS: Final = {

@@ -5,10 +5,11 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
+from moorage.keystone.connection.fault import Fault
+
 if TYPE_CHECKING:
     from moorage.core.edits import HeldChange
-    from moorage.keystone.connection.fault import Fault
-from moorage.keystone.types.external import Spec as ExternalSpec
+    from moorage.keystone.types.external import Spec as ExternalSpec
 
 DOCUMENT_LIMIT: Final = 262144
 """Largest metadata document from any source, in bytes."""

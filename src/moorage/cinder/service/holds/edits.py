@@ -8,7 +8,8 @@ from pydantic import ValidationError
 
 from moorage.cinder.backend.edits import pool_edits, warnings_for
 from moorage.cinder.types.service import KIND, Cinder, CinderSpec
-from moorage.core.edits import Edit, held_warnings
+from moorage.core.edits import Edit
+from moorage.core.holds import held_warnings
 from moorage.core.meta import JsonObject
 from moorage.core.urls import url_fault, without_user
 from moorage.openstack.config.edits import database_edits, option_edits

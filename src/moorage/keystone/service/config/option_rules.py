@@ -5,7 +5,7 @@ from collections.abc import Container, Iterator, Mapping
 
 from pydantic import ValidationError
 
-from moorage.core.edits import held_warnings
+from moorage.core.holds import held_warnings
 from moorage.core.meta import JsonObject
 from moorage.keystone.service.holds.edits import identity_edits, risky_edits
 from moorage.keystone.types.service import KIND, Keystone

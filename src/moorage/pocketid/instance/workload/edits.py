@@ -3,7 +3,8 @@
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple
 
-from moorage.core.edits import Edit, held_warnings
+from moorage.core.edits import Edit
+from moorage.core.holds import held_warnings
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 from moorage.core.urls import host_of

@@ -3,8 +3,9 @@
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
+from moorage.core import holds
 from moorage.core.digest import json_digest
-from moorage.core.edits import HeldChange, combined, is_forced
+from moorage.core.edits import HeldChange
 from moorage.core.meta import JsonObject
 from moorage.delegation.clients.models import Client
 
@@ -38,8 +39,27 @@ class _Limit(NamedTuple):
         return f"{self.path}: is omitted, so the client keeps its limit. Write `{self.name}: {self.value}`"
 
 
+def disabled_without_a_line(state: Observed) -> HeldChange | None:
+    return _STAYS_DISABLED if stays_disabled(state) else None
+
+
+def omitted_limits(state: Observed) -> HeldChange | None:
+    limits = list(_omitted_limits(state.service.spec, state.client)) if state.client else []
+    if not limits:
+        return None
+
+    paths = tuple(limit.path for limit in limits)
+    return HeldChange(_OMITTED, _revision(state), ". ".join(map(str, limits)), paths)
+
+
+CHECKS: Final[holds.Checks[Observed]] = (
+    disabled_without_a_line,  # first, because no force enables a client
+    omitted_limits,
+)
+
+
 def held_change(state: Observed) -> HeldChange | None:
-    return combined([_STAYS_DISABLED if stays_disabled(state) else None, _held_limits(state)])
+    return holds.held_change(CHECKS, state, state.service.metadata.annotations)
 
 
 def stays_disabled(state: Observed) -> bool:
@@ -52,27 +72,11 @@ def stays_disabled(state: Observed) -> bool:
 
 def kept_limits(state: Observed) -> JsonObject:
     """The members of the client's `delegation` that must keep their current values."""
-    if state.client is None:
+    if state.client is None or not holds.unless_forced(omitted_limits(state), state.service.metadata.annotations):
         return {}
 
     current = state.client.policy.model_dump(mode="json")
-    return {limit.api_name: current[limit.api_name] for limit in _unforced_limits(state)}
-
-
-def _held_limits(state: Observed) -> HeldChange | None:
-    limits = _unforced_limits(state)
-    if not limits:
-        return None
-
-    paths = tuple(limit.path for limit in limits)
-    return HeldChange(_OMITTED, _revision(state), ". ".join(map(str, limits)), paths)
-
-
-def _unforced_limits(state: Observed) -> list[_Limit]:
-    if state.client is None or is_forced(state.service.metadata.annotations, _revision(state)):
-        return []
-
-    return list(_omitted_limits(state.service.spec, state.client))
+    return {limit.api_name: current[limit.api_name] for limit in _omitted_limits(state.service.spec, state.client)}
 
 
 def _revision(state: Observed) -> str:
