@@ -9,7 +9,7 @@ from tests.keystone.service.attached_backends import FIFTY_BACKENDS, SETTINGS
 
 from bench.harness.plan import Plan
 from bench.harness.table import Row, spread
-from moorage.keystone.delivery.apache.projection import project_all
+from moorage.keystone.delivery.assembly.federation import project_all
 
 GOAL = 50
 

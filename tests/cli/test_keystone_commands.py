@@ -15,8 +15,8 @@ from tests.keystone.external import federated as external
 
 from moorage.app.jobs.manage import manage_job
 from moorage.app.systems import KINDS
-from moorage.keystone.service.federation.pods import Sidecar, federated
-from moorage.keystone.service.pods.templates import Mounts, api_template, job_template
+from moorage.keystone.service.manifests.federated_pods import Sidecar, federated
+from moorage.keystone.service.manifests.templates import Mounts, api_template, job_template
 from moorage.keystone.types.service import Keystone
 from moorage.kube import resources
 

@@ -5,7 +5,7 @@ import json
 import pytest
 from tests.cli.harness import BACKEND, BACKENDS, call, condition, declare
 
-from moorage.keystone.delivery.accepted import record
+from moorage.keystone.delivery.records.accepted import record
 from moorage.keystone.types.backend import KIND
 
 pytestmark = pytest.mark.slow

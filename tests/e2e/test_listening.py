@@ -11,7 +11,7 @@ from tests.real.login import DEFAULT_DOMAIN, login_body
 
 from moorage.keystone.delivery.apache.httpd import httpd_conf
 from moorage.keystone.service.config.conf import ConfigInputs, sections
-from moorage.keystone.service.federation.pods import BASE
+from moorage.keystone.service.manifests.federated_pods import BASE
 from moorage.keystone.types.service import PROFILE
 from moorage.openstack.types import Deployment, Uwsgi
 from moorage.openstack.workloads import uwsgi

@@ -17,7 +17,7 @@ from moorage.core.meta import Key
 from moorage.core.published import PUBLISHED
 from moorage.http.sessions import Sessions
 from moorage.keystone.service.health import checks
-from moorage.keystone.service.holds.probed_settings import url_probe
+from moorage.keystone.service.in_effect.probed_settings import url_probe
 from moorage.keystone.types.service import KIND
 from moorage.kube.resources import DEPLOYMENTS, JOBS
 from moorage.openstack.identity.client import Tokens

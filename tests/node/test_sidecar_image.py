@@ -19,13 +19,12 @@ import moorage
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.addresses import PORT
 from moorage.keystone.delivery.apache.httpd import httpd_conf
-from moorage.keystone.delivery.apache.projection import CONFIG_VOLUME, METADATA_VOLUME, Mount
 from moorage.keystone.delivery.apache.proxy import SOCKET
-from moorage.keystone.service.federation import draining
-from moorage.keystone.service.federation.pods import PORT as SIDECAR
-from moorage.keystone.service.federation.pods import Sidecar, federated
-from moorage.keystone.service.pods import manifests
-from moorage.keystone.service.pods import templates as pods
+from moorage.keystone.delivery.assembly.federation import CONFIG_VOLUME, METADATA_VOLUME, Mount
+from moorage.keystone.service.manifests import children, draining
+from moorage.keystone.service.manifests import templates as pods
+from moorage.keystone.service.manifests.federated_pods import PORT as SIDECAR
+from moorage.keystone.service.manifests.federated_pods import Sidecar, federated
 from moorage.keystone.types.service import PROFILE
 from moorage.kube.resources import DEPLOYMENTS, EVENTS, PODS, SECRETS, SERVICES
 from moorage.node.images.store import Recipe
@@ -120,7 +119,7 @@ def with_sidecar() -> JsonObject:
 
 
 def deployment(template: JsonObject, replicas: int = 2) -> JsonObject:
-    manifest = in_default(manifests.deployment(KEYSTONE, template))
+    manifest = in_default(children.deployment(KEYSTONE, template))
     manifest["spec"]["replicas"] = replicas
     return manifest
 

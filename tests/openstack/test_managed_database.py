@@ -6,7 +6,7 @@ from tests.keystone.service import optional_apis as apis
 from tests.openstack.managed_database import CHILDREN, only_keystone, service
 
 from moorage.core.meta import is_terminating
-from moorage.keystone.service.adoption.takeover import FINALIZERS
+from moorage.keystone.service.rules.takeover import FINALIZERS
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.client import Client
 from moorage.kube.errors import Forbidden, Invalid

@@ -10,7 +10,7 @@ from tests.openstack.rendered_examples import AFFINITY, NODES, PLACEMENT, TERM, 
 from moorage.cinder.types.service import parse_cinder
 from moorage.core import cluster_domain
 from moorage.core.secret import SecretText
-from moorage.keystone.service.pods import manifests
+from moorage.keystone.service.manifests import children as manifests
 from moorage.keystone.service.render import desired_state
 from moorage.node.pods.environment import PodContext, environment
 from moorage.openstack.workloads.jobs import JobReasons, next_step

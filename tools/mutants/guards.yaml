@@ -69,9 +69,9 @@ moorage/keystone/backend/reconcile/federation/apply_retention.py:
 moorage/keystone/backend/reconcile/federation/apply_users.py:
   tests: [tests/keystone/backend/reconcile/test_retention.py]
   functions: [_own_users, find_leavers, withdraw, restore]
-moorage/keystone/service/holds/lost_federation.py:
+moorage/keystone/service/in_effect/lost_federation.py:
   tests: [tests/keystone/service/test_lost_federation.py]
-moorage/keystone/service/holds/federation_edits.py:
+moorage/keystone/service/config/federation_edits.py:
   tests: [tests/keystone/service/test_lost_federation.py]
 moorage/app/state/project_history.py:
   tests: [tests/keystone/project/test_restored_database.py]

@@ -15,7 +15,7 @@ from tests.real.mariadb import mariadb
 from tests.waiting import until
 
 from moorage.core.meta import Key
-from moorage.keystone.delivery.observe_files import mounted_secret
+from moorage.keystone.delivery.inputs.observe_files import mounted_secret
 from moorage.keystone.types.backend import KIND
 from moorage.kube import resources
 

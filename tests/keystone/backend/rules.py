@@ -2,7 +2,7 @@
 
 from tests.keystone.external.federated import oidc
 
-from moorage.keystone.delivery.accepted import record
+from moorage.keystone.delivery.records.accepted import record
 from moorage.keystone.types.backend import KIND, Status
 
 OTHER = "https://other.example.org"

@@ -9,8 +9,8 @@ from tests.keystone.service.attached_backends import SETTINGS, backend, exclusio
 from tests.real.certificates import Authority
 
 from moorage.keystone.backend_settings.ca_bundles import UnusableBundle, certificates, readable
-from moorage.keystone.delivery.apache.projection import project_all
-from moorage.keystone.delivery.attached import AttachedBackend
+from moorage.keystone.delivery.assembly.attached import AttachedBackend
+from moorage.keystone.delivery.assembly.federation import project_all
 
 ONE, OTHER = Authority("one").pem, Authority("other").pem
 BROKEN = b"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"

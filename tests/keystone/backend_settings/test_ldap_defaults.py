@@ -20,7 +20,7 @@ from moorage.keystone.backend_settings.ldap.disabled_accounts import (
     NOT_LOCKED,
     enabled_options,
 )
-from moorage.keystone.delivery.accepted import record
+from moorage.keystone.delivery.records.accepted import record
 from moorage.keystone.types.backend import KIND, DisabledAccounts
 from moorage.schema.review import Review
 

@@ -8,7 +8,7 @@ from tests.keystone.backend.snapshots import backend_of
 
 from moorage.keystone.backend.admission import ADMISSION
 from moorage.keystone.backend_settings.mappings import schema_version
-from moorage.keystone.delivery.accepted import with_fields
+from moorage.keystone.delivery.records.accepted import with_fields
 from moorage.schema.review import Review, to_verdict
 
 VERSION = "spec.mappingSchemaVersion"

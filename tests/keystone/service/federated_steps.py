@@ -7,7 +7,7 @@ from tests.keystone.service import federated, given
 from tests.keystone.service.harness import KeystoneHarness
 
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.delivery.apache.projection import CONFIG_VOLUME
+from moorage.keystone.delivery.assembly.federation import CONFIG_VOLUME
 from moorage.keystone.service.state import mounted
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.backend import ROLLOVER

@@ -13,7 +13,7 @@ from moorage.core.edits import held_change_of
 from moorage.core.meta import Key, owner_reference, ref_of
 from moorage.core.secret_data import secret_data
 from moorage.keystone.service import admission
-from moorage.keystone.service.pods import manifests
+from moorage.keystone.service.manifests import children
 from moorage.keystone.types.service import KIND
 from moorage.openstack.adoption.job import CONSENT, NEEDS_CONSENT
 from moorage.openstack.kinds import DEPLOYMENT, JOB, POD, SECRET
@@ -168,5 +168,5 @@ def test_endpoint_with_a_password_is_refused(field):
 )
 def test_declared_endpoints_are_published(declared, admin, internal):
     keystone = given.keystone({"bootstrap": {"adminPasswordSecretRef": {"name": "admin"}, **declared}})
-    [container] = manifests.bootstrap(keystone, "config", "1")["spec"]["template"]["spec"]["containers"]
+    [container] = children.bootstrap(keystone, "config", "1")["spec"]["template"]["spec"]["containers"]
     assert {f"--bootstrap-admin-url={admin}", f"--bootstrap-internal-url={internal}"} <= set(container["command"])

@@ -9,7 +9,7 @@ from tests.keystone.service import optional_apis as apis
 from tests.keystone.service.harness import api_server, keystone_harness
 
 from moorage.core.meta import Key
-from moorage.keystone.service.connections.cache_replicas import several_replicas
+from moorage.keystone.service.in_effect.cache_replicas import several_replicas
 from moorage.keystone.types.service import KIND
 from moorage.openstack.external.kinds import MEMCACHED
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT

@@ -10,9 +10,9 @@ from tests.keystone.service.folders import cases, compare, text
 from moorage.core.outcome import Outcome
 from moorage.keystone.service.admission import ADMISSION
 from moorage.keystone.service.decide import decide
+from moorage.keystone.service.manifests import children as manifests
+from moorage.keystone.service.manifests.network import network_policy
 from moorage.keystone.service.plan import Plan
-from moorage.keystone.service.pods import manifests
-from moorage.keystone.service.pods.network import network_policy
 from moorage.keystone.service.render import base_children, bundles, desired_state, workload
 from moorage.keystone.service.report import report
 from moorage.keystone.types.service import KIND

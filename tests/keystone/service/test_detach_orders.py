@@ -20,8 +20,8 @@ from tests.keystone.service.federated_steps import (
 from tests.keystone.service.harness import KeystoneHarness, api_server, keystone_harness
 
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.delivery.apache.projection import CONFIG_VOLUME, project_all
-from moorage.keystone.delivery.attached import AttachedBackend
+from moorage.keystone.delivery.assembly.attached import AttachedBackend
+from moorage.keystone.delivery.assembly.federation import CONFIG_VOLUME, project_all
 from moorage.keystone.service.state import mounted
 from moorage.keystone.types.backend import FINALIZER
 from moorage.keystone.types.backend import KIND as BACKEND

@@ -8,7 +8,7 @@ import time
 import pytest
 from tests.keystone.service.given import keystone
 
-from moorage.keystone.service.federation import draining
+from moorage.keystone.service.manifests import draining
 
 pytestmark = pytest.mark.integration
 

@@ -7,7 +7,7 @@ import pytest
 from tests.keystone.service import federated, given
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.service.pods import manifests
+from moorage.keystone.service.manifests import children as manifests
 from moorage.keystone.service.render import desired_state, workload
 from moorage.openstack.workloads import manifests as workloads
 from moorage.openstack.workloads.pods import SECURITY_CONTEXT

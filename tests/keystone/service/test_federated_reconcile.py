@@ -25,7 +25,7 @@ from tests.keystone.service.federated_steps import (
 from tests.keystone.service.harness import KeystoneHarness, api_server, harness_factory, keystone_harness
 
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.delivery.apache.projection import CONFIG_VOLUME
+from moorage.keystone.delivery.assembly.federation import CONFIG_VOLUME
 from moorage.keystone.service.state import mounted
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND

@@ -7,8 +7,8 @@ from tests.keystone.stub_provider import StubProvider
 
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.meta import Key
-from moorage.keystone.service.federation.pods import proxy_of
-from moorage.keystone.service.holds.federation_edits import lost_federation_warnings
+from moorage.keystone.service.config.federation_edits import lost_federation_warnings
+from moorage.keystone.service.manifests.federated_pods import proxy_of
 from moorage.keystone.types.service import KIND
 from moorage.kube.resources import CONFIG_MAPS, DEPLOYMENTS
 from moorage.render.ini import read_values

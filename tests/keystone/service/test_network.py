@@ -8,8 +8,8 @@ from tests.keystone.service import federated, given
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.service.decide import decide
+from moorage.keystone.service.manifests.network import Serving, network_policy
 from moorage.keystone.service.plan import Plan
-from moorage.keystone.service.pods.network import Serving, network_policy
 from moorage.keystone.service.state import KeystoneState
 from moorage.openstack.kinds import NETWORK_POLICY
 from moorage.runtime.children import Ensure

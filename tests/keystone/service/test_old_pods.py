@@ -7,7 +7,7 @@ import pytest
 from tests.keystone.service import given
 
 from moorage.core.timestamps import format_timestamp
-from moorage.keystone.service.pods import old_pods
+from moorage.keystone.service.rules import old_pods
 from moorage.openstack.kinds import DEPLOYMENT, NETWORK_POLICY
 
 LDAP, LDAPS = {"name": "acme"}, {"name": "acme", "url": "ldaps://directory.acme.test"}

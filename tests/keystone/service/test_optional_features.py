@@ -14,8 +14,8 @@ from tests.real.kubernetes import kubernetes
 from moorage.core.meta import Key, owner_reference, ref_of
 from moorage.core.secret_data import secret_data
 from moorage.keystone.service.admission import ADMISSION
-from moorage.keystone.service.adoption.takeover import FINALIZERS
-from moorage.keystone.service.pods import manifests
+from moorage.keystone.service.manifests import children as manifests
+from moorage.keystone.service.rules.takeover import FINALIZERS
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND
 from moorage.kube.client import Client

@@ -16,7 +16,7 @@ from moorage.core.remote_errors import redact
 from moorage.http.sessions import Sessions
 from moorage.keystone.delivery.apache.proxy import HEALTH_CHECK_PATH
 from moorage.keystone.service.health.checks import check_health
-from moorage.keystone.service.pods import manifests
+from moorage.keystone.service.manifests import children
 from moorage.openstack.database.connection import CHECK_COMMAND, connection_url
 from moorage.openstack.workloads.jobs import JobReasons
 from moorage.runtime.failures.pod_failures import SERVING, failure_messages
@@ -88,7 +88,7 @@ def test_failing_job_reports_its_pods_message(kind: str) -> None:
         "live": [{"kind": "Job", "name": "keystone-db-sync", "merge": {"status": {"conditions": [], **status}}}],
     }
     state = given.replace(given.snapshot(case), pod_failures={"keystone-db-sync": "database db:3306: Access denied"})
-    job = manifests.db_sync(state.keystone, state.desired.mounts.config)
+    job = children.db_sync(state.keystone, state.desired.mounts.config)
     answer = state.job_step("Database", job, JobReasons("DBSyncInProgress", "DBSyncFailed", 30))
     assert isinstance(answer, Waiting)
     assert "database db:3306: Access denied" in answer.message

@@ -15,8 +15,8 @@ from moorage.core.meta import JsonObject
 from moorage.keystone.addresses import PORT
 from moorage.keystone.service.decide import decide
 from moorage.keystone.service.keys import repository
+from moorage.keystone.service.manifests import children as manifests
 from moorage.keystone.service.plan import Plan
-from moorage.keystone.service.pods import manifests
 from moorage.keystone.service.render import desired_state, workload
 from moorage.keystone.types.service import PROFILE
 from moorage.openstack.database.connection import connection_url

@@ -11,7 +11,7 @@ from tests.keystone.service.harness import KeystoneHarness, api_server, harness_
 
 from moorage.app.resources.tree import read_tree
 from moorage.core.meta import Key, owner_reference, owners_of, ref_of
-from moorage.keystone.service.adoption.takeover import FINALIZERS
+from moorage.keystone.service.rules.takeover import FINALIZERS
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND
 from moorage.openstack.kinds import DEPLOYMENT, PVC, SECRET

@@ -10,7 +10,7 @@ from tests.keystone.service import given
 from tests.keystone.service.harness import KeystoneHarness, api_server, keystone_harness
 
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.service.backends.rollout_batching import (
+from moorage.keystone.service.rules.rollout_batching import (
     BATCH_SECONDS,
     DISABLE_SECONDS,
     NEW_BACKEND_SECONDS,

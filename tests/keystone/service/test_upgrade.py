@@ -10,7 +10,7 @@ from tests.keystone.service.harness import api_server, harness_factory, keystone
 
 from moorage.core.meta import Key
 from moorage.keystone.service.admission import ADMISSION
-from moorage.keystone.service.upgrade.admission import FORCE_TAG
+from moorage.keystone.service.validation.image_change import FORCE_TAG
 from moorage.keystone.types.service import KIND, PROFILE
 from moorage.openstack.kinds import CRON_JOB, DEPLOYMENT, JOB, POD
 from moorage.schema.review import Review

@@ -6,7 +6,7 @@ from contextlib import suppress
 
 from moorage.core.errors import ExternalError, MoorageError, RefusedError
 from moorage.core.meta import JsonObject, Key, key_of, status_of
-from moorage.keystone.service.connections.cache import manage_program
+from moorage.keystone.service.config.cache_backend import manage_program
 from moorage.kube.client import Client
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import CORE_EVENTS, DEPLOYMENTS, JOBS, PODS

@@ -12,7 +12,7 @@ from moorage.core.timestamps import format_timestamp
 from moorage.keystone.backend.decide import AnyState
 from moorage.keystone.backend_settings.render import Projected
 from moorage.keystone.backend_settings.render_inputs import STAND_IN
-from moorage.keystone.delivery.observe_files import VOLUMES
+from moorage.keystone.delivery.inputs.observe_files import VOLUMES
 from moorage.keystone.key_pair import generate_pair
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import DOMAINS_SUFFIX

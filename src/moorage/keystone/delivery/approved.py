@@ -9,14 +9,14 @@ from moorage.keystone.backend_settings.causes import INPUT_PENDING, PROVIDER_GAT
 from moorage.keystone.backend_settings.ldap.variant import conf_key
 from moorage.keystone.backend_settings.render import Projected, project
 from moorage.keystone.backend_settings.saml.variant import pair_secret
-from moorage.keystone.delivery.approval import inputs_of, ldap_proposal, provider_proposal, settings_in
-from moorage.keystone.delivery.in_effect import directory_in_effect, in_effect
-from moorage.keystone.delivery.observe_files import ldap_files
-from moorage.keystone.delivery.proposal import covers
+from moorage.keystone.delivery.inputs.approval import inputs_of, ldap_proposal, provider_proposal, settings_in
+from moorage.keystone.delivery.inputs.in_effect import directory_in_effect, in_effect
+from moorage.keystone.delivery.inputs.observe_files import ldap_files
+from moorage.keystone.delivery.records.proposal import covers
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.runtime.context import ReconcileContext
 
-from .attached import AttachedBackend, ExcludedBackend
+from .assembly.attached import AttachedBackend, ExcludedBackend
 
 type Exclusions = Callable[[Sequence[AttachedBackend]], Iterable[ExcludedBackend]]
 """Projects backends together, and returns those that are left out."""

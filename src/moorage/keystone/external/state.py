@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 
 from moorage.core.conditions import Condition
 from moorage.core.health import Check
-from moorage.keystone.delivery.attached import ExcludedBackend
+from moorage.keystone.delivery.assembly.attached import ExcludedBackend
 from moorage.keystone.types.external import ExternalKeystone
 from moorage.runtime.children import Create, Ensure, Refusal
 

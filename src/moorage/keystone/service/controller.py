@@ -16,7 +16,6 @@ from moorage.runtime.orphans import Orphans
 from moorage.runtime.pruning_guard import PruningGuard
 from moorage.runtime.spec import ControllerSpec
 
-from .adoption.takeover import FINALIZERS
 from .apply import apply
 from .decide import decide
 from .keys.backup import protect_backups
@@ -24,6 +23,7 @@ from .keys.retention import RETAINED, corrections, retention_of
 from .observe import BACKENDS_OF, INDICES, WATCHES, observe
 from .plan import Plan
 from .report import report
+from .rules.takeover import FINALIZERS
 from .state import KeystoneState
 
 _PRUNING: Final = PruningGuard(PROFILE.common_labels, (PVC, SECRET))

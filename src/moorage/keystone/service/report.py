@@ -24,14 +24,13 @@ from moorage.runtime.pipeline import ready_condition, rule_conditions
 from moorage.runtime.spec import Event, Report
 
 from .config.catalogue import unknown_options
-from .connections.cache_replicas import NOT_SHARED
 from .decide import GROUPS, MAX_LISTED
-from .holds.held import held_change
-from .holds.probed_settings import PROBED_SETTINGS
-from .keys.lost import CREDENTIAL_KEYS_LOST
+from .holds import held_change
+from .in_effect.cache_replicas import NOT_SHARED
+from .in_effect.probed_settings import PROBED_SETTINGS
+from .rules import upgrade, upgrade_progress
+from .rules.lost_keys import CREDENTIAL_KEYS_LOST
 from .state import KeystoneState
-from .upgrade import decide as upgrade
-from .upgrade import progress as upgrade_progress
 
 REQUIRED: Final = (
     "SecretsReady", "FernetKeysReady", "CredentialKeysReady", "NetworkPolicyReady", "DatabaseReady",

@@ -22,7 +22,7 @@ from moorage.render.bundle import Bundle
 from moorage.runtime.children import Create, Refusal, Remove
 from moorage.runtime.spec import Event
 
-from .connections.cache import PAUSE_SUFFIX
+from .config.cache_backend import PAUSE_SUFFIX
 from .plan import Plan, Step
 from .render import DesiredState, Inputs
 

@@ -28,8 +28,8 @@ from moorage.http.sessions import Sessions
 from moorage.http.ssrf import FetchFailed, UnusableRoots
 from moorage.keystone.backend_settings.render_inputs import Document
 from moorage.keystone.connection.fault import Fault
-from moorage.keystone.delivery.metadata_cache import HINT, RETRY, TTL, MetadataCache, cache_of
-from moorage.keystone.delivery.provider_metadata import forget, lookup
+from moorage.keystone.delivery.inputs.metadata_cache import HINT, RETRY, TTL, MetadataCache, cache_of
+from moorage.keystone.delivery.inputs.provider_metadata import forget, lookup
 from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.runtime.context import ReconcileContext

@@ -8,7 +8,7 @@ from tests.keystone.roles import group
 
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.keystone.backend.reconcile.federation.group_gate import held_groups, with_mapped_groups
-from moorage.keystone.delivery.accepted import accepted_backend, record, with_fields
+from moorage.keystone.delivery.records.accepted import accepted_backend, record, with_fields
 from moorage.keystone.types.backend import KIND
 
 READY = snapshot({"type": "OIDC"})

@@ -28,7 +28,7 @@ from moorage.cli.options import Output
 from moorage.core.meta import JsonObject, Key
 from moorage.core.secret_data import secret_data
 from moorage.keystone.backend.controller import CONTROLLER
-from moorage.keystone.delivery.observe_files import mounted_secret
+from moorage.keystone.delivery.inputs.observe_files import mounted_secret
 from moorage.keystone.service.controller import build_controller
 from moorage.keystone.types.backend import KIND
 from moorage.openstack.kinds import DEPLOYMENT, NETWORK_POLICY, SECRET

@@ -14,7 +14,7 @@ from moorage.core.health import PROBE_AT
 from moorage.keystone.backend.rollout.identity_gate import gate
 from moorage.keystone.backend.rollout.reverts import is_revert, replaced_search
 from moorage.keystone.backend_settings.ldap.disabled_accounts import ACCOUNT_LOCK, EVERYONE_ENABLED
-from moorage.keystone.delivery.accepted import record
+from moorage.keystone.delivery.records.accepted import record
 from moorage.keystone.types.backend import KIND
 
 SUB = {"query_scope": "sub"}

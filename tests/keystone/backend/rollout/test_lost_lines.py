@@ -24,7 +24,7 @@ from tests.keystone.external.federated import ISSUER, saml
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.keystone.backend.rollout.identity_gate import gate, with_replaced_conditions
 from moorage.keystone.backend_settings.compare.lost_lines import compared_rules, lost_lines
-from moorage.keystone.delivery.accepted import record, with_fields
+from moorage.keystone.delivery.records.accepted import record, with_fields
 from moorage.keystone.types.backend import KIND, Status
 
 GROUPS = {"type": "groups"}

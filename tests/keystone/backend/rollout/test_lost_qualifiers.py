@@ -6,7 +6,7 @@ from tests.keystone.backend.harness import backend
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.keystone.backend.rollout.identity_gate import gate
 from moorage.keystone.backend_settings.compare.lost_qualifiers import restore_qualifiers
-from moorage.keystone.delivery.accepted import record
+from moorage.keystone.delivery.records.accepted import record
 from moorage.keystone.roles.assignments import assignments_of
 from moorage.keystone.types.backend import KIND
 

@@ -7,7 +7,7 @@ from moorage.core.edits import FORCE_ROLLOUT
 from moorage.keystone.backend.rollout.identity_gate import gate, lost_authorities_hold
 from moorage.keystone.backend_settings.compare.provider_defaults import default_protections, omitted_settings
 from moorage.keystone.backend_settings.federation.desired import rules_of
-from moorage.keystone.delivery.accepted import accepted_backend, record
+from moorage.keystone.delivery.records.accepted import accepted_backend, record
 from moorage.keystone.types.backend import KIND
 
 ON = {"enabled": True}

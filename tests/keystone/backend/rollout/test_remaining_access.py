@@ -6,7 +6,7 @@ from tests.keystone.plan import clouds
 from moorage.apiserver.patch import merge_patch
 from moorage.app.resources.status import state_of
 from moorage.keystone.backend.rollout.remaining_access import applied_removals, remaining_access, waiting_removals
-from moorage.keystone.delivery.accepted import record
+from moorage.keystone.delivery.records.accepted import record
 from moorage.keystone.types.backend import KIND
 
 PEOPLE = f"ou=people,{clouds.SUFFIX}"

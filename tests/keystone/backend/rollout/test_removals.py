@@ -34,7 +34,7 @@ from moorage.keystone.backend.reconcile.federation.report import report
 from moorage.keystone.backend.reconcile.plan import Failure, UpdateDomain
 from moorage.keystone.backend.rollout.identity_gate import gate, with_replaced_conditions
 from moorage.keystone.backend.rollout.removals import with_removals
-from moorage.keystone.delivery.accepted import record, with_fields
+from moorage.keystone.delivery.records.accepted import record, with_fields
 from moorage.keystone.mapping.engine import login
 from moorage.keystone.mapping.rules import keystone_rules
 from moorage.keystone.types.backend import KIND, Status

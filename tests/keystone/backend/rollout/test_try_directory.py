@@ -21,7 +21,7 @@ from moorage.keystone.backend.clients.ldap.target import target_of
 from moorage.keystone.backend.rollout.ldap_trial import script_files
 from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit
 from moorage.keystone.backend_settings.ldap.disabled_accounts import EVERYONE_ENABLED
-from moorage.keystone.service.backends.directory_trials import SCRIPTS
+from moorage.keystone.service.rules.directory_trials import SCRIPTS
 from moorage.openstack.scripts.access_change import AccessChange, change_of
 from moorage.openstack.trial.job import script
 from moorage.render.ini import read_ini

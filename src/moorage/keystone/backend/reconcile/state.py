@@ -13,8 +13,8 @@ from moorage.core.edits import HeldChange
 from moorage.core.health import Health
 from moorage.keystone.backend_settings.markers import Lineage
 from moorage.keystone.backend_settings.render import VARIANTS, Projection
-from moorage.keystone.delivery.mount import Delivery, Mount
-from moorage.keystone.delivery.proposal import Proposal
+from moorage.keystone.delivery.records.mount import Delivery, Mount
+from moorage.keystone.delivery.records.proposal import Proposal
 from moorage.keystone.roles.assignments import Assignment, assignments_of, group_names
 from moorage.keystone.roles.state import Obstacle, Projects, Roles
 from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, KeystoneIdentityBackend

@@ -5,10 +5,10 @@ from dataclasses import replace
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend_settings.render import project
 from moorage.keystone.backend_settings.render_inputs import RenderInputs
-from moorage.keystone.delivery import provider_metadata
-from moorage.keystone.delivery.approval import ldap_proposal, provider_proposal
-from moorage.keystone.delivery.ldap_files import with_mounted_secrets
-from moorage.keystone.delivery.observe_files import files_in_effect, ldap_files, live_inputs
+from moorage.keystone.delivery.inputs import provider_metadata
+from moorage.keystone.delivery.inputs.approval import ldap_proposal, provider_proposal
+from moorage.keystone.delivery.inputs.ldap_files import with_mounted_secrets
+from moorage.keystone.delivery.inputs.observe_files import files_in_effect, ldap_files, live_inputs
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.runtime.context import ReconcileContext
 

@@ -12,8 +12,8 @@ from moorage.keystone.backend_settings.ldap.variant import conf_key, credentials
 from moorage.keystone.backend_settings.render import Projection, project
 from moorage.keystone.backend_settings.render_inputs import STAND_IN, Data, RenderInputs
 from moorage.keystone.connection.fault import Fault
-from moorage.keystone.delivery.ldap_files import MountedConfig, mounted_config
-from moorage.keystone.delivery.observe_files import ldap_files, secret_versions
+from moorage.keystone.delivery.inputs.ldap_files import MountedConfig, mounted_config
+from moorage.keystone.delivery.inputs.observe_files import ldap_files, secret_versions
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.render.ini import read_ini
 from moorage.runtime.context import ReconcileContext

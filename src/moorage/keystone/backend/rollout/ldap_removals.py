@@ -14,7 +14,7 @@ from moorage.keystone.backend_settings import causes
 from moorage.keystone.backend_settings.compare.effects import Effect, enables_everyone
 from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit, path_of
 from moorage.keystone.backend_settings.ldap.disabled_accounts import EVERYONE_ENABLED, enabled_options
-from moorage.keystone.delivery.accepted import with_fields
+from moorage.keystone.delivery.records.accepted import with_fields
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
 
 _FOUND_BY_RECONCILE: Final = (causes.DIRECTORY_REJECTS, causes.TRIAL_FAILED, causes.UNUSABLE_SETTINGS)

@@ -10,11 +10,11 @@ from itertools import product
 from moorage.keystone.backend_settings.compare.edits import renames
 from moorage.keystone.backend_settings.render import Projected, project
 from moorage.keystone.backend_settings.render_inputs import Document, RenderInputs
-from moorage.keystone.delivery.accepted import accepted_backend, with_fields
-from moorage.keystone.delivery.approval import inputs_of
-from moorage.keystone.delivery.in_effect import InEffect, has_expired, in_effect
-from moorage.keystone.delivery.kept_inputs import CERTIFICATES, CREDENTIAL, DOCUMENT, with_kept
-from moorage.keystone.delivery.observe_files import files_in_effect
+from moorage.keystone.delivery.inputs.approval import inputs_of
+from moorage.keystone.delivery.inputs.in_effect import InEffect, has_expired, in_effect
+from moorage.keystone.delivery.inputs.kept_inputs import CERTIFICATES, CREDENTIAL, DOCUMENT, with_kept
+from moorage.keystone.delivery.inputs.observe_files import files_in_effect
+from moorage.keystone.delivery.records.accepted import accepted_backend, with_fields
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.runtime.context import ReconcileContext
 

@@ -10,7 +10,7 @@ from moorage.keystone.backend_settings.compare.edits import changed_fields
 from moorage.keystone.backend_settings.compare.effects import Effect, of_rules
 from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit, path_of
 from moorage.keystone.backend_settings.ldap.disabled_accounts import ENABLED_PREFIX
-from moorage.keystone.delivery.accepted import accepted_backend
+from moorage.keystone.delivery.records.accepted import accepted_backend
 from moorage.keystone.mapping.rules import keystone_rules, value_entries
 from moorage.keystone.roles.assignments import assignments_of
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec

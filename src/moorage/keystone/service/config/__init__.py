@@ -1,1 +1,1 @@
-"""Render and check Keystone's configuration files."""
+"""Render Keystone's configuration files, and compare them with those in effect."""

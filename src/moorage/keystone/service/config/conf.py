@@ -7,8 +7,6 @@ from typing import Final
 from moorage.core.edits import HeldChange, held_edits, is_forced, revision_of
 from moorage.core.meta import JsonObject
 from moorage.keystone.delivery.apache.options import CALLBACK_FILE, CALLBACK_PAGE, FederationConfig, trusted_dashboard
-from moorage.keystone.service.connections.cache import cache_files
-from moorage.keystone.service.holds.edits import identity_edits
 from moorage.keystone.types.service import KIND, PROFILE, Keystone
 from moorage.openstack.config.lost_lines import Kept, Lines, lost_lines
 from moorage.openstack.config.option_lists import LOUDER_LOG, UNUSED_CACHE, OwnList, rendered_list
@@ -31,7 +29,9 @@ from moorage.openstack.database.sessions import RECYCLE_SECONDS, connection_para
 from moorage.openstack.types import Logging, Middleware
 from moorage.render.ini import UnsafeValue, read_ini, render_ini
 
+from .cache_backend import cache_files
 from .catalogue import option_types
+from .identity_options import identity_edits
 
 CONFIG_DIR: Final = PROFILE.config_dir
 FERNET_KEYS: Final = "/etc/keystone/fernet-keys"

@@ -17,11 +17,11 @@ from moorage.keystone.delivery.apache.proxy import HEALTH_CHECK_PATH
 from moorage.keystone.project.undeclared import check_projects
 from moorage.keystone.service import metrics
 from moorage.keystone.service.config.conf import declared_options
-from moorage.keystone.service.holds.probed_settings import url_probe
+from moorage.keystone.service.in_effect.probed_settings import url_probe
 from moorage.keystone.service.keys.repository import version_of
-from moorage.keystone.service.pods.manifests import bootstrap
+from moorage.keystone.service.manifests.children import bootstrap
+from moorage.keystone.service.rules.upgrade_progress import owned
 from moorage.keystone.service.state import KeystoneState
-from moorage.keystone.service.upgrade.progress import owned
 from moorage.keystone.types.service import KIND, AdminLogin, Keystone
 from moorage.openstack.config.options import normalized
 from moorage.openstack.config.policy import can_parse

@@ -1,1 +1,1 @@
-"""Fernet and credential key repositories and their rotation."""
+"""Fernet and credential key repositories: their format, rotation, backup and retention."""

@@ -16,7 +16,7 @@ from moorage.core.meta import text_at
 from moorage.http.sessions import Sessions
 from moorage.http.ssrf import FetchFailed, Reply, UnusableRoots
 from moorage.keystone.backend_settings.render_inputs import DOCUMENT_LIMIT
-from moorage.keystone.delivery.metadata_cache import HINT
+from moorage.keystone.delivery.inputs.metadata_cache import HINT
 
 from .endpoints import POST, Client, Endpoint, Role, json_object
 

@@ -18,7 +18,7 @@ from moorage.keystone.backend_settings import causes, markers
 from moorage.keystone.backend_settings.compare.edits import id_attribute, id_sources
 from moorage.keystone.backend_settings.federation.sidecar import federated, provider_name
 from moorage.keystone.backend_settings.ldap.disabled_accounts import enabled_options
-from moorage.keystone.delivery.accepted import accepted_backend
+from moorage.keystone.delivery.records.accepted import accepted_backend
 
 from .owners import is_reclaimed
 

@@ -10,7 +10,7 @@ from moorage.core.digest import json_digest
 from moorage.core.edits import HeldChange, is_forced
 from moorage.keystone.backend.reconcile.roles.project_entries import mapped_names
 from moorage.keystone.backend_settings.causes import SUSPECTED_TYPO
-from moorage.keystone.delivery.accepted import accepted_backend, with_fields
+from moorage.keystone.delivery.records.accepted import accepted_backend, with_fields
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.federation import FederationGroup
 

@@ -8,7 +8,7 @@ from moorage.core.digest import json_digest
 from moorage.core.edits import ID_REVISION_PREFIX, HeldChange, is_forced
 from moorage.keystone.backend.reconcile.adoption.succession import source_digest, source_fields
 from moorage.keystone.backend_settings import causes, markers
-from moorage.keystone.delivery.accepted import accepted_backend
+from moorage.keystone.delivery.records.accepted import accepted_backend
 from moorage.openstack.identity.federation_models import IdentityProvider
 
 from .state import FederationState

@@ -19,8 +19,8 @@ from moorage.keystone.backend_settings.ldap.disabled_accounts import (
     enabled_options,
     uses_enabled_defaults,
 )
-from moorage.keystone.delivery.ldap_files import mounted_config
-from moorage.keystone.delivery.observe_files import ldap_files
+from moorage.keystone.delivery.inputs.ldap_files import mounted_config
+from moorage.keystone.delivery.inputs.observe_files import ldap_files
 from moorage.keystone.roles.last_administrator import essential_users
 from moorage.keystone.types.backend import DisabledAccounts
 from moorage.openstack.identity.client import IdentityError

@@ -9,7 +9,7 @@ from moorage.keystone.backend_settings import causes
 from moorage.keystone.backend_settings.compare.edits import changed_fields
 from moorage.keystone.backend_settings.render_inputs import RenderInputs
 from moorage.keystone.connection.fault import Fault
-from moorage.keystone.delivery.accepted import accepted_backend
+from moorage.keystone.delivery.records.accepted import accepted_backend
 
 from .decide_config import has_no_conflicts
 

@@ -11,8 +11,8 @@ from moorage.keystone.backend.reconcile.state import ConflictingBackend
 from moorage.keystone.backend_settings.compare import conflicts
 from moorage.keystone.backend_settings.compare.precedence import precedence
 from moorage.keystone.connection.reference import BY_KEYSTONE, keystone_id
-from moorage.keystone.delivery.mount import Mount
-from moorage.keystone.delivery.unparseable import without_spec
+from moorage.keystone.delivery.records.mount import Mount
+from moorage.keystone.delivery.records.unparseable import without_spec
 from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
 from moorage.runtime.context import ReconcileContext
 

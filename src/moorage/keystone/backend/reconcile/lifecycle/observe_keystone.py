@@ -20,10 +20,10 @@ from moorage.keystone.connection import deployed
 from moorage.keystone.connection.external import api_fault, identity_of
 from moorage.keystone.connection.fault import Fault
 from moorage.keystone.connection.reference import EXTERNAL_KEYSTONES, NO_CREDENTIAL, keystone_key, keystone_type
-from moorage.keystone.delivery import released_files
-from moorage.keystone.delivery.mount import Delivery
-from moorage.keystone.delivery.observe_files import external_keystone, mount_of
-from moorage.keystone.delivery.observe_pods import old_pods_remain
+from moorage.keystone.delivery.assembly import released_files
+from moorage.keystone.delivery.inputs.observe_files import external_keystone, mount_of
+from moorage.keystone.delivery.inputs.observe_pods import old_pods_remain
+from moorage.keystone.delivery.records.mount import Delivery
 from moorage.keystone.types.backend import DOMAIN_READY, READY, KeystoneIdentityBackend
 from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX, ExternalKeystone
 from moorage.keystone.types.service import KIND as KEYSTONE

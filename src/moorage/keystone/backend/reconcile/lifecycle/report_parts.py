@@ -18,8 +18,8 @@ from moorage.keystone.backend.rollout import identity_gate
 from moorage.keystone.backend_settings import causes
 from moorage.keystone.backend_settings.compare import advisories
 from moorage.keystone.connection.fault import Fault
-from moorage.keystone.delivery.accepted import record as record_of
-from moorage.keystone.delivery.proposal import Proposal
+from moorage.keystone.delivery.records.accepted import record as record_of
+from moorage.keystone.delivery.records.proposal import Proposal
 from moorage.keystone.types.backend import (
     CHANGE_HELD_BACK,
     CONFIG_PROJECTED,

@@ -7,7 +7,7 @@ from moorage.core.digest import json_digest
 from moorage.core.edits import HeldChange, is_forced
 from moorage.core.listing import join_limited
 from moorage.keystone.backend_settings.causes import SUSPECTED_TYPO
-from moorage.keystone.delivery.accepted import accepted_backend
+from moorage.keystone.delivery.records.accepted import accepted_backend
 from moorage.keystone.roles.assignments import Assignment, assignments_of, differences
 from moorage.keystone.roles.state import Entry
 

@@ -17,7 +17,7 @@ from moorage.keystone.backend.reconcile.ldap.users import groups_of
 from moorage.keystone.backend_settings.compare.effects import Effect
 from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit, search_options, section_of
 from moorage.keystone.backend_settings.ldap.disabled_accounts import EVERYONE_ENABLED, uses_enabled_defaults
-from moorage.keystone.delivery.accepted import accepted_backend
+from moorage.keystone.delivery.records.accepted import accepted_backend
 from moorage.keystone.types.backend import InstalledFile, Leaver
 from moorage.openstack.identity.client import Identity, IdentityError
 from moorage.openstack.scripts.access_change import losses_of

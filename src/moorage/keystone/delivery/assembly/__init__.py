@@ -1,0 +1,1 @@
+"""Combine the files of all backends of one Keystone or ExternalKeystone, and exclude those that conflict."""

@@ -1,1 +1,0 @@
-"""Deliver the approved settings of a Keystone's identity backends."""

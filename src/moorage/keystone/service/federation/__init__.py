@@ -1,1 +1,0 @@
-"""The Apache sidecar that handles OIDC and SAML logins."""

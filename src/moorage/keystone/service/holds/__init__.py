@@ -1,1 +1,0 @@
-"""Hold back the edits of a Keystone that would harm its users."""

@@ -1,1 +1,0 @@
-"""Build the manifests of a Keystone's pods, Jobs and network policy."""

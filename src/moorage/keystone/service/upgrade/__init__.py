@@ -1,1 +1,0 @@
-"""Rolling upgrades: expand the schema, replace the pods, then contract the schema."""
