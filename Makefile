@@ -152,6 +152,7 @@ check: .venv/.ready  ## check formatting, lint, types, import layers and generat
 	@.venv/bin/ruff check --quiet . && echo "lint: ok"
 	@.venv/bin/mypy --no-error-summary && echo "types: ok"
 	@.venv/bin/lint-imports >.venv/imports.log 2>&1 || { cat .venv/imports.log; exit 1; } && echo "import contract: ok"
+	@$(PY) tools/import_cycles.py && echo "import cycles: none"
 	@$(PY) tools/pure_modules.py && echo "pure modules: ok"
 	@$(PY) tools/generators/generate.py --check && echo "generated files: ok"
 	@$(PY) tools/cases.py --check && echo "case ids: ok"

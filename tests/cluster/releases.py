@@ -1,4 +1,4 @@
-"""The charts and examples of earlier releases, which `tools/testbeds/cluster/prepare.py` unpacks."""
+"""The chart and examples of the previous release, which `tools/testbeds/cluster/prepare.py` unpacks."""
 
 import os
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Upgrade the chart of each release, with running services, to this checkout."""
+"""Upgrade the chart of the previous release, with running services, to this checkout."""
 
 import configparser
 
@@ -8,6 +8,7 @@ from tests.cluster.clients import Keystone
 from tests.cluster.cluster import SYSTEM, eventually
 from tests.cluster.delegation import HOST, SPIFFE_FILES, WORKLOAD, Delegation
 from tests.cluster.releases import install_release
+from tests.compatibility.releases import COMMITS, PREVIOUS
 
 from moorage.demo.example_files import with_passwords
 
@@ -24,13 +25,12 @@ DELEGATION_SERVICE = {
 
 
 def deploy_example(cluster, tree, directory):
-    """Deploy a release's Keystone and LDAP backend. The Jobs of 0.1.0 have no resources, so there is no quota yet."""
+    """Deploy a release's Keystone and LDAP backend. The quota follows with the upgrade."""
     cluster.create_namespace(NAMESPACE, quota=None)
     for file in sorted((tree / "examples/keystone-ldap").glob("*.yaml")):
         text = with_passwords(file.read_text()).replace("repository: ", f"repository: {cluster.registry}/")
         documents = yaml.safe_load_all(text.replace("ldap://127.0.0.1:10389", directory.url))
         wanted = [item for item in documents if item["kind"] != "Namespace"]
-        # 0.1.0 reports ready before the API server trusts its webhook.
         eventually(lambda wanted=wanted: cluster.apply(NAMESPACE, *wanted) is None)
     cluster.wait(NAMESPACE, BACKEND)
     cluster.wait(NAMESPACE, "keystone/keystone")
@@ -49,12 +49,6 @@ def upgrade(cluster, **values):
 
 
 @pytest.fixture
-def ipv4(cluster):
-    if ":" in cluster.get("default", "service/kubernetes")["spec"]["clusterIP"]:
-        pytest.skip("0.1.0 does not work on IPv6")
-
-
-@pytest.fixture
 def empty_cluster(cluster):
     """Helm never replaces CRDs, so each test removes them for the next one to start from its own release's."""
     cluster.create_namespace(SYSTEM)
@@ -66,34 +60,9 @@ def empty_cluster(cluster):
     cluster.delete(SYSTEM, "--filename", "deploy/crds")
 
 
-@pytest.mark.usefixtures("ipv4", "empty_cluster")
-def test_users_and_tokens_survive_an_upgrade_from_the_first_release(cluster, directory):
-    keystone = deploy_example(cluster, install_release(cluster, "b078949"), directory)
-    token, before = eventually(lambda: keystone.login("fry", "fry", "planetexpress"))
-
-    upgrade(cluster)
-
-    assert eventually(lambda: keystone.validate(token), 30)["user"] == before["user"]
-    assert keystone.login("fry", "fry", "planetexpress")[1]["user"] == before["user"]
-
-
 @pytest.mark.usefixtures("empty_cluster")
-@pytest.mark.parametrize(
-    ("release", "retention_days", "cascade"),
-    [
-        ("1aa9512", 0, False),
-        ("c38b39f", 90, True),
-        ("681f8c6", 90, True),
-        ("72ea0cd", 90, True),
-        ("5ec033f", 90, True),
-        ("48cd4ac", 90, True),
-        ("d236467", 90, True),
-        pytest.param("878fffff", 0, False, id="latest"),
-    ],
-)
-def test_tokens_grants_and_revocations_survive_an_upgrade(
-    cluster, directory, tmp_path, release, retention_days, cascade
-):
+def test_tokens_grants_and_revocations_survive_an_upgrade(cluster, directory, tmp_path):
+    release = COMMITS[PREVIOUS]
     keystone = deploy_example(cluster, install_release(cluster, release), directory)
     token, before = eventually(lambda: keystone.login("fry", "fry", "planetexpress"))
     delegation = Delegation.prepare(cluster, keystone, tmp_path)
@@ -120,5 +89,5 @@ def test_tokens_grants_and_revocations_survive_an_upgrade(
     # The chart keeps the lines that its earlier release wrote, and adds none that would delete events or disable grants.
     config = configparser.ConfigParser()
     config.read_string(cluster.get(SYSTEM, "configmap/moorage-delegation")["data"]["delegation.conf"])
-    assert config.getint("delegation", "audit_retention_days", fallback=0) == retention_days
-    assert config.getboolean("delegation", "cascade_app_cred", fallback=False) == cascade
+    assert config.getint("delegation", "audit_retention_days", fallback=0) == 0
+    assert not config.getboolean("delegation", "cascade_app_cred", fallback=False)

@@ -1,25 +1,21 @@
-"""The examples of 0.8.0 are upgraded, go back and are upgraded again, while a login, a token and a volume are in use."""
-
-import json
-import subprocess
+"""The previous release's examples are upgraded, go back and are upgraded again, while a login and a volume are in use."""
 
 import pytest
 import yaml
 from tests.cluster.clients import ADMIN_PROJECT, Keystone, Volumes, continuously
 from tests.cluster.cluster import SYSTEM, eventually
 from tests.cluster.releases import install_release
-from tests.compatibility.releases import COMMITS
+from tests.compatibility.releases import COMMITS, PREVIOUS
 from tests.docs.commands import KUBERNETES, commands
 
 from moorage.apiserver.patch import merge_patch
+from moorage.demo.example_files import with_passwords
 from moorage.demo.servers.ceph import ceph
-from moorage.keystone.backend_settings.ldap.disabled_accounts import EVERYONE_ENABLED
 
-RELEASE = COMMITS["0.8.0"]
+RELEASE = COMMITS[PREVIOUS]
 NAMESPACE = "openstack"
 DOMAIN = "planetexpress"
 BACKEND = f"keystoneidentitybackend/{DOMAIN}"
-EXAMPLE_PASSWORD = "stringData[password]"
 RESOURCES = ("keystone/keystone", BACKEND, "cinder/cinder", "cinderbackend/rbd-a")
 
 
@@ -32,7 +28,7 @@ class Cloud:
 
         for pattern in ("cinder/*.yaml", "keystone-ldap/*.yaml", "cinder-backends/rbd.yaml"):
             for file in sorted((self.tree / "examples").glob(pattern)):
-                text = file.read_text().replace(": moorage/", f": {cluster.registry}/moorage/")
+                text = with_passwords(file.read_text()).replace(": moorage/", f": {cluster.registry}/moorage/")
                 for item in yaml.safe_load_all(text):
                     self.documents[f"{item['kind'].lower()}/{item['metadata']['name']}"] = item
         del self.documents[f"namespace/{NAMESPACE}"]
@@ -60,14 +56,6 @@ class Cloud:
     def wait_for_rollouts(self):
         for deployment in self.cluster.kubectl("--namespace", NAMESPACE, "get", "deployments", "-o", "name").split():
             self.cluster.kubectl("--namespace", NAMESPACE, "rollout", "status", deployment, "--timeout", "10m")
-
-    def lines_to_write(self):
-        (self.cluster.folder / "in-use.yaml").write_text(yaml.safe_dump_all(self.documents.values()))
-        argv = ("moorage", "lint", "--upgrade", "in-use.yaml", "--output", "json")
-        done = subprocess.run(argv, cwd=self.cluster.folder, env=self.cluster.environment, capture_output=True)
-        return {
-            (item["name"], item["path"]) for item in json.loads(done.stdout)["findings"] if item["rule"] == "Upgrade"
-        }
 
     def log_in(self, user):
         return self.keystone.login(user, user, DOMAIN)
@@ -137,12 +125,7 @@ def test_no_request_fails_and_no_removal_is_undone(cluster, cloud, follows_steps
         shut_out.append(user)
 
     with continuously(use_cloud, 1) as requests:
-        if follows_steps:
-            listed = {line for line in cloud.lines_to_write() if line[1] != EXAMPLE_PASSWORD}
-            assert listed == {(DOMAIN, "spec.extraOptions[user_enabled_invert]")}
-            cloud.edit(BACKEND, extraOptions=EVERYONE_ENABLED)
-            cloud.apply()
-        else:
+        if not follows_steps:
             cloud.upgrade_without_crds()
 
         cluster.upgrade()

@@ -12,3 +12,5 @@ COMMITS = {
     "0.9.0": "878fffff",
 }
 RELEASES = tuple(COMMITS)
+PREVIOUS = RELEASES[-1]
+"""The only release from which a live upgrade is tested."""

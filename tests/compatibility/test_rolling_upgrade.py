@@ -1,8 +1,6 @@
-"""Delegation nodes on one etcd move from an earlier release to this one and back, one at a time."""
+"""Delegation nodes on one etcd move from the previous release to this one and back, one at a time."""
 
 import asyncio
-import json
-import re
 import shutil
 import subprocess
 from contextlib import AsyncExitStack, ExitStack
@@ -13,16 +11,14 @@ from types import SimpleNamespace
 import aiohttp
 import pytest
 from tests.compatibility.checkouts import COMMAND, ROOT, check_out, python
-from tests.compatibility.releases import RELEASES
+from tests.compatibility.releases import PREVIOUS
 from tests.delegation.harness import Service, configure
 from tests.delegation.static_keystone import STATIC_CLOUD, static_user
-from tests.delegation.workloads import harness as workloads
 from tests.real.etcd import etcd
 from tests.real.process import Command, running
 
 pytestmark = pytest.mark.acceptance
 ALICE = static_user("alice")
-releases_without_workloads = pytest.mark.parametrize("earlier", ["0.2.0", "0.3.0"], indirect=True)
 
 
 class Node(Service):
@@ -41,21 +37,14 @@ class Node(Service):
         port = self.ctx.config.interface_public.tcp_address.port
         self.process.enter_context(running(Command("node", argv, self.directory), port=port))
 
-    def switch(self, release):
-        """Restart with grants to workloads on, or without their options if the release does not know them."""
-        path = self.directory / "delegation.conf"
-        section = "[workloads]\nmax_roles = member, reader\n"
-        path.write_text(path.read_text().replace(section, "") + (section if release == ROOT else ""))
-        self.restart(release)
-
     def run(self, release, *words):
         argv = python(release, COMMAND, "delegation", *words, "--config", self.directory / "delegation.conf")
         return subprocess.check_output(argv, text=True)
 
 
-@pytest.fixture(params=RELEASES[1:])  # 0.1.0 had no delegation service
-def earlier(request, tmp_path):
-    return check_out(request.param, tmp_path / "release")
+@pytest.fixture
+def earlier(tmp_path):
+    return check_out(PREVIOUS, tmp_path / "release")
 
 
 @pytest.fixture
@@ -113,12 +102,7 @@ async def roll(nodes, release, kept, revoked):
         await assert_nodes_agree(nodes, kept, revoked)
 
 
-@pytest.mark.parametrize(
-    ("earlier", "further_nodes"),
-    [*((release, ["b"]) for release in RELEASES[1:-1]), (RELEASES[-1], ["b", "c"])],
-    indirect=["earlier"],
-    ids=RELEASES[1:],
-)
+@pytest.mark.parametrize("further_nodes", [["b", "c"]], ids=["three nodes"])
 async def test_upgrade_and_rollback_keep_serving(nodes, earlier):
     kept, revoked = [], []
     await assert_nodes_agree(nodes, kept, revoked)
@@ -147,89 +131,6 @@ async def test_a_restore_replays_the_logs_of_mixed_releases(nodes, earlier, tmp_
     await assert_nodes_agree(nodes, kept, revoked)
 
 
-@releases_without_workloads
-async def test_older_nodes_never_read_a_workloads_grant(nodes, earlier):
-    new, old = nodes
-    cluster = workloads.Issuer()
-    kept = [await old.grant(ALICE)]
-    new.switch(ROOT)
-    granted = await workloads.grant(new, ALICE, cluster.grantee())
-    login = await workloads.log_in(new, ALICE.project_id, cluster)
-
-    old.restart(earlier)  # this runs its maintenance
-    await assert_nodes_agree(nodes, kept, [])
-    for token in (ALICE.token, STATIC_CLOUD.system_token):
-        listed = await old.request("GET", "/v4/service-grants", token=token)
-        assert {item["id"] for item in listed["service_grants"]} == {item["id"] for item in kept}
-    assert (await old.show(granted, token=ALICE.token)).status == 404
-    assert (await old.redeem(granted)).error == (400, "invalid_grant")
-    assert (await workloads.validate(old, login)).status == 404
-
-    new.switch(earlier)
-    assert granted["id"] in new.run(earlier, "audit", "--limit=0")
-    await assert_nodes_agree(nodes, kept, [])
-    old.switch(ROOT)
-    assert (await workloads.validate(old, login)).status == 200
-    assert (await workloads.log_in(old, ALICE.project_id, cluster)).status == 201
-
-
-@pytest.mark.parametrize("earlier", ["0.4.0", "0.5.0"], indirect=True)
-async def test_older_nodes_refuse_a_limited_grant(nodes, earlier):
-    new, old = nodes
-    cluster = workloads.Issuer()
-    new.switch(ROOT)
-    old.switch(ROOT)
-    to_service = await new.grant(ALICE, services=["image"])
-    await workloads.grant(new, ALICE, cluster.grantee(), services=["image"])
-    await workloads.grant(new, ALICE, cluster.grantee())
-    await workloads.grant(new, ALICE, cluster.grantee("unlimited"))
-
-    old.restart(earlier)  # this runs its maintenance
-    await assert_nodes_agree(nodes, [], [])
-    assert (await workloads.log_in(old, ALICE.project_id, cluster, "unlimited")).status == 201
-    assert (await workloads.log_in(old, ALICE.project_id, cluster)).status == 401
-    assert (await old.redeem(to_service)).error == (400, "invalid_grant")
-    assert (await old.create_grant(ALICE, services=["image"])).error == (400, "invalid_request")
-    assert (await workloads.validate(old, await workloads.log_in(new, ALICE.project_id, cluster))).status == 404
-
-    old.restart(ROOT)
-    assert (await old.redeem(to_service)).claims["aud"] == ["openstack-apis:default:image"]
-    assert (await workloads.log_in(old, ALICE.project_id, cluster)).status == 201
-
-
-@pytest.mark.parametrize(
-    ("earlier", "services"),
-    [("0.2.0", None), ("0.3.0", None), ("0.4.0", ["image"]), ("0.5.0", ["image"])],
-    indirect=["earlier"],
-)
-async def test_an_older_restore_does_not_revive_a_grant_that_it_cannot_read(nodes, earlier, services, tmp_path):
-    first, second = nodes
-    cluster = workloads.Issuer()
-    await second.grant(ALICE)  # release 0.2.0 starts its audit log only with an event, and a restore needs that log
-    second.process.close()
-    first.switch(ROOT)
-    revoked = await workloads.grant(first, ALICE, cluster.grantee(), services=services)
-    await workloads.grant(first, ALICE, cluster.grantee("kept"), services=services)
-    first.run(ROOT, "backup", tmp_path / "backup")
-    assert (await first.delete(revoked, token=ALICE.token)).status == 204
-
-    def restore(release, backup, prefix):
-        first.process.close()
-        path = first.directory / "delegation.conf"
-        text = re.sub(r"prefix = .*\n|\[workloads\]\n.*\n", "", path.read_text())
-        path.write_text(text.replace("[storage]", f"[storage]\nprefix = {prefix}"))
-        first.run(release, "restore", backup, "--audit-directory", second.directory / "audit")
-        first.switch(ROOT)
-
-    restore(earlier, tmp_path / "backup", "/older/")
-    assert (await workloads.log_in(first, ALICE.project_id, cluster)).status == 503
-
-    first.run(ROOT, "backup", tmp_path / "second-backup")
-    restore(ROOT, tmp_path / "second-backup", "/newer/")
-    assert (await workloads.log_in(first, ALICE.project_id, cluster)).status == 401
-    assert (await workloads.log_in(first, ALICE.project_id, cluster, "kept")).status == 201
-
-
 async def test_the_master_key_rotates_after_an_upgrade(nodes, earlier):
     (first, second), kept, revoked = nodes, [], []
     await assert_nodes_agree(nodes, kept, revoked)
@@ -244,29 +145,3 @@ async def test_the_master_key_rotates_after_an_upgrade(nodes, earlier):
         path = node.directory / "master.key"
         path.write_text(path.read_text().split()[-1])
     await roll(nodes, earlier, kept, revoked)
-
-
-@pytest.mark.parametrize("earlier", ["0.4.0"], indirect=True)
-async def test_the_mark_of_an_older_foreign_node_is_cleared(nodes, earlier):
-    live, spare = nodes
-    kept = await live.grant(ALICE)
-    path = spare.directory / "delegation.conf"
-    settings = path.read_text()
-    spare.process.close()
-    shutil.rmtree(spare.directory / "audit")
-    path.write_text(settings.replace("[storage]", "[storage]\nprefix = /trial/"))
-    spare.restart(earlier)
-    assert (await spare.register("trial")).status == 201
-
-    path.write_text(settings)
-    spare.restart(earlier)
-    spare.process.close()
-    assert (await live.redeem(kept)).status == 503
-
-    names = {node["state"]: node["name"] for node in json.loads(live.run(ROOT, "store", "status", "--output=json"))}
-    live.run(ROOT, "store", "clear-mark", "--ignore-node", names["unknown node"], "--ignore-node", names["no report"])
-    assert (await live.redeem(kept)).status == 200
-
-    live.run(ROOT, "store", "retire-node", names["no report"])
-    assert [node["state"] for node in json.loads(live.run(ROOT, "store", "status", "--output=json"))] == ["this node"]
-    assert "store.clear_mark" in live.run(earlier, "audit", "--limit=0")

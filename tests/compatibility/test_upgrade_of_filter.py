@@ -1,4 +1,4 @@
-"""An API's filter and the delegation service can be upgraded from release 0.8.0 in either order."""
+"""An API's filter and the delegation service can be upgraded from the previous release in either order."""
 
 import subprocess
 from contextlib import contextmanager
@@ -8,7 +8,8 @@ from types import SimpleNamespace
 import aiohttp
 import pytest
 from tests.compatibility.checkouts import COMMAND, ROOT, check_out, python
-from tests.delegation.bounds import KEYSTONE_BOUND, SERVICE_BOUND
+from tests.compatibility.releases import PREVIOUS
+from tests.delegation.bounds import SERVICE_BOUND
 from tests.delegation.deadlines import keep_using, status
 from tests.delegation.harness import Service, configure, spiffe_id
 from tests.delegation.workloads import harness as workloads
@@ -17,8 +18,6 @@ from tests.real.delegation.uwsgi_api import uwsgi_api
 from tests.real.process import Command, running
 
 pytestmark = pytest.mark.acceptance
-RESOLVER_CACHE_SECONDS = 10
-"""The default of `resolver_cache_time` in release 0.8.0."""
 
 
 @pytest.fixture(scope="module")
@@ -29,12 +28,12 @@ def cloud(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def earlier(tmp_path_factory):
-    return check_out("0.8.0", tmp_path_factory.mktemp("release"))
+    return check_out(PREVIOUS, tmp_path_factory.mktemp("release"))
 
 
 @pytest.fixture
 async def service(cloud, earlier, tmp_path):
-    """A delegation service that release 0.8.0 has initialized. It runs only within `serving`."""
+    """A delegation service that the previous release has initialized. It runs only within `serving`."""
     directory = tmp_path / "service"
     sections = {"delegation": {"resolver_spiffe_ids": spiffe_id("glance")}, "workloads": workloads.CEILING}
     config = configure(directory, cloud.url, **sections)
@@ -115,7 +114,7 @@ async def test_the_older_filter_accepts_tokens_and_reads_the_revocation_list(ser
         await service.register()
         tokens = await tokens_of_each_kind(service, user)
 
-        # The list then has an entry of a kind that the older filter does not know, beside one that it knows.
+        # The list then has an entry for a grant, and one for a token.
         assert (await service.delete(await service.grant(user), token=user.token)).status == 204
         revoked = await service.redeem(await service.grant(user))
         await revoke_token(service, revoked.claims["jti"])
@@ -134,7 +133,7 @@ async def test_the_older_filter_still_resolves(service, cloud, earlier, option):
         tokens = await tokens_of_each_kind(service, user)
         await assert_accepted(url, tokens, user)
 
-        await assert_deletion_ends_access(service, url, user, tokens, within=RESOLVER_CACHE_SECONDS)
+        await assert_deletion_ends_access(service, url, user, tokens, within=SERVICE_BOUND)
 
 
 async def test_the_filter_works_before_and_after_the_service_is_upgraded(service, cloud, earlier):
@@ -146,8 +145,7 @@ async def test_the_filter_works_before_and_after_the_service_is_upgraded(service
             tokens = await tokens_of_each_kind(service, user)
             await assert_accepted(url, tokens, user)
 
-            # The older service lists no deleted grants, so only the next live check finds one.
-            await assert_deletion_ends_access(service, url, user, tokens, within=KEYSTONE_BOUND)
+            await assert_deletion_ends_access(service, url, user, tokens, within=SERVICE_BOUND)
 
         with serving(service, ROOT):
             await assert_accepted(url, tokens, user)

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 @click.option(
     "--upgrade",
     is_flag=True,
-    help="Also list the lines to write before you upgrade to this release, in manifests and in delegation.conf.",
+    help="Also list the lines to write before you upgrade from the previous release.",
 )
 @click.option("--strict", is_flag=True, help="Treat warnings as errors.")
 @output_option

@@ -22,7 +22,7 @@ from .master_key import MasterKey
 from .store.base import Entry, Store, Transaction, closing_store, iterate, read_values
 from .store.opening import location
 
-_UNNAMED: Final = NodeIdentity("", "an unnamed node, such as one of release 0.4.0")
+_UNNAMED: Final = NodeIdentity("", "an unnamed node")
 _BATCH_KEYS: Final = 100
 """etcd allows 128 operations per transaction."""
 

@@ -4,7 +4,6 @@ from typing import Any, Final, Literal, Protocol
 
 from moorage.core.edits import HeldChange
 
-from .migrations import held_objections
 from .model import Model, field
 from .rule import Column
 
@@ -92,7 +91,8 @@ def stored_rejection(status: GatedStatus, revision: str, settings: str = "") -> 
     """Return the hold of settings that have failed a test. Give `settings` if other edits change their revision."""
     settings = settings or revision
     found: list[ObjectionStatus] = [item for item in status.rejections or () if item.settings == settings]
-    found += held_objections(status, revision)
+    if status.held_change:  # a stored status may have its failed tests only there
+        found += [item for item in status.held_change.each if item.revision == revision]
     if not found:
         return None
 

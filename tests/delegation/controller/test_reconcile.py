@@ -13,8 +13,8 @@ from moorage.app.resources.status import states
 from moorage.app.systems import ADMISSIONS, CONTROLLERS, KINDS
 from moorage.core.meta import Key
 from moorage.delegation.controller.controller import CONTROLLER
+from moorage.delegation.controller.errors import ReconcileError
 from moorage.delegation.controller.registry import Registry
-from moorage.delegation.controller.state import ReconcileError
 from moorage.delegation.controller.types import KIND
 from moorage.delegation.errors import Unavailable
 from moorage.kube.client import Client

@@ -1,6 +1,5 @@
-"""A cloud that 0.8.0's `apply --state` manages is upgraded, goes back, and is upgraded again, while users log in."""
+"""A cloud with the previous release's state file is upgraded, goes back, and is upgraded again, while users log in."""
 
-import json
 import shutil
 from dataclasses import dataclass
 from pathlib import Path
@@ -9,11 +8,11 @@ import pytest
 import yaml
 from demos.cloud_in_use import CloudCommands, users_logging_in
 from tests.compatibility.checkouts import check_out
+from tests.compatibility.releases import PREVIOUS
 from tests.real.cloud_in_use import CLIENT_ID, ENDPOINTS, ISSUER, cloud_in_use
 from tests.real.directory import CORP, CORP_PASSWORD
 from tests.real.existing_cloud import CLOUD
 
-from moorage.keystone.backend_settings.ldap.disabled_accounts import EVERYONE_ENABLED
 from moorage.keystone.types.backend import ADOPT, ADOPT_CONFIG
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1200)]
@@ -37,11 +36,11 @@ class Site:
         self.folder = folder
         self.in_use = in_use
         self.cloud = in_use.cloud
-        self.old = ReleasedCommands(folder, self.cloud, check_out("0.8.0", folder / "release"))
+        self.old = ReleasedCommands(folder, self.cloud, check_out(PREVIOUS, folder / "release"))
         self.new = CloudCommands(folder, self.cloud)
 
         self._import_cloud()
-        users = {"treeDN": f"ou=people,{CORP}", "nameAttribute": "uid"}
+        users = {"treeDN": f"ou=people,{CORP}", "idAttribute": "uid", "nameAttribute": "uid"}
         ldap = {"url": in_use.directory.url, "suffix": CORP, "bindCredentialsSecretRef": {"name": "corp-bind"}}
         self.declare(
             "KeystoneIdentityBackend", "plain", type="LDAP", domain={"name": "plain"}, ldap=ldap | {"users": users}
@@ -104,19 +103,6 @@ class Site:
         response = self.cloud.request("POST", "/auth/tokens", {"auth": {"identity": identity, "scope": scope}})
         return {role["name"] for role in response.body.get("token", {}).get("roles", ())}
 
-    def write_listed_lines(self):
-        findings = json.loads(self.new.moorage("lint --upgrade manifests -o json", status=1))["findings"]
-        listed = {
-            (item["name"], item["path"])
-            for item in findings
-            if item["rule"] == "Upgrade" or item["severity"] == "error"
-        }
-        assert listed == {("plain", "spec.ldap.users.idAttribute"), ("plain", "spec.extraOptions[user_enabled_invert]")}
-
-        self.new.edit(
-            "plain.yaml", {"spec": {"ldap": {"users": {"idAttribute": "cn"}}, "extraOptions": EVERYONE_ENABLED}}
-        )
-
 
 @pytest.fixture
 def site(tmp_path, kolla):
@@ -127,16 +113,12 @@ def site(tmp_path, kolla):
 
 
 @pytest.mark.parametrize("kolla", [False, True], ids=["stored settings", "files"])
-@pytest.mark.parametrize("writes_lines", [True, False], ids=["with the lines", "without them"])
-def test_each_release_revokes_what_the_other_granted(site, writes_lines):
+def test_each_release_revokes_what_the_other_granted(site):
     site.declare_roles(research=["member", "service"])
     site.apply(site.old)
     before = site.user_ids()
     token = site.cloud.login("u0", "u0-password", "plain").token
 
-    if writes_lines:
-        site.write_listed_lines()
-        site.apply(site.old)
     site.apply(site.new)
     assert (site.user_ids(), site.roles("research")) == (before, {"member", "reader", "service"})
 
@@ -152,23 +134,3 @@ def test_each_release_revokes_what_the_other_granted(site, writes_lines):
     site.apply(site.new)
     assert (site.user_ids(), site.roles("research")) == (before, {"member", "reader"})
     assert site.cloud.request("GET", "/auth/projects", headers={"X-Auth-Token": token}).status == 200
-
-
-@pytest.mark.parametrize("kolla", [False])
-def test_a_team_keeps_its_project_on_the_way_back(site):
-    group = {"backendRef": {"name": "acme"}, "name": "staff", "roles": ["member"]}
-    site.declare("KeystoneProject", "team", domainName="Default", groups=[group])
-    site.apply(site.new)
-    [project] = site.cloud.admin("GET", "/projects?name=team")["projects"]
-
-    (site.folder / "manifests/team.yaml").unlink()
-    state = (site.folder / "state.json").read_bytes()
-    site.old.show(APPLY, status=2)
-    assert (site.roles("team"), (site.folder / "state.json").read_bytes()) == ({"member", "reader"}, state)
-
-    site.declare_roles(research=["member"], team=["member"])
-    site.apply(site.new)
-    site.cloud.admin("PATCH", f"/projects/{project['id']}", {"project": {"enabled": True}})
-
-    site.apply(site.old)
-    assert site.roles("team") == {"member", "reader"}

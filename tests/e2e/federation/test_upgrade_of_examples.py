@@ -1,4 +1,4 @@
-"""The OIDC and SAML examples of 0.8.0 are upgraded as they were shipped, and taken back. Real logins are the judge."""
+"""The previous release's OIDC and SAML examples are upgraded, and taken back. Real logins are the judge."""
 
 import asyncio
 
@@ -15,12 +15,10 @@ from moorage.runtime.projection import rolled_out
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(2400)]
 
-AGE_LIMIT = "spec.oidc.oauth2Introspection.maxTokenAgeSeconds"
-
 
 @pytest.fixture
 def upgrade(tmp_path, monkeypatch):
-    upgrade = Upgrade(tmp_path, monkeypatch, "0.8.0")
+    upgrade = Upgrade(tmp_path, monkeypatch)
     monkeypatch.setattr(manifests, "OIDC", upgrade.examples / "keystone-oidc")
     monkeypatch.setattr(manifests, "SAML", upgrade.examples / "keystone-saml")
     return upgrade
@@ -56,16 +54,9 @@ async def test_everybody_keeps_their_access(site, upgrade):
     assert await access(site) == before
 
     async with client(site) as api:
-        held = held_change_of(await api.until(BACKEND, ACME, held_change_of))
-        assert held.fields == (AGE_LIMIT,)
-        await api.until(BACKEND, CORP, lambda obj: "approved" in obj["status"] and holds("Ready")(obj))
-        await api.until(DEPLOYMENTS, "keystone", rolled_out)
-        assert await access(site) == before
-
-        line = {"oidc": {"oauth2Introspection": {"maxTokenAgeSeconds": 300}}}
-        await api.client.patch(BACKEND, api.key(ACME), {"spec": line})
         for resource, name in ((BACKEND, ACME), (BACKEND, CORP), (KEYSTONE, "keystone")):
-            await api.until(resource, name, holds("Ready"))
+            assert not held_change_of(await api.until(resource, name, holds("Ready")))
+        await api.until(DEPLOYMENTS, "keystone", rolled_out)
     assert await access(site) == before
 
     await asyncio.to_thread(upgrade.back, site.up)

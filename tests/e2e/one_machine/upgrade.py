@@ -1,16 +1,17 @@
-"""Upgrade a machine from an earlier release, and go back, as the upgrade guide says."""
+"""Upgrade a machine from the previous release, and go back, as the upgrade guide says."""
 
 import subprocess
 import sys
 
+from tests.compatibility.releases import PREVIOUS
 from tests.e2e.cinder.deployment import release_in
 
 
 class Upgrade:
-    """Until `forward` is called, every `moorage` process of the test runs the earlier release."""
+    """Until `forward` is called, every `moorage` process of the test runs the previous release."""
 
-    def __init__(self, folder, monkeypatch, version):
-        release = release_in(folder, version)
+    def __init__(self, folder, monkeypatch):
+        release = release_in(folder, PREVIOUS)
         self.examples = release / "examples"
         self._source = str(release / "src")
         self._backup = folder / "before-upgrade.tar.gz"

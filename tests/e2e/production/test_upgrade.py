@@ -1,4 +1,4 @@
-"""The production example of 0.8.0 is upgraded as it was shipped, and taken back. A token and a volume stay in use."""
+"""The previous release's production example is upgraded, and taken back. A token and a volume stay in use."""
 
 import asyncio
 
@@ -14,7 +14,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(3000)
 
 @pytest.fixture
 def upgrade(tmp_path, monkeypatch):
-    return Upgrade(tmp_path, monkeypatch, "0.8.0")
+    return Upgrade(tmp_path, monkeypatch)
 
 
 @pytest.fixture

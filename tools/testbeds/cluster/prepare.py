@@ -1,7 +1,7 @@
 """Build the images of the test cluster without a registry, and export them to $CLUSTER_HOME/images.
 
-Besides the images of `make images`, the tests need a pause image, the operators of earlier releases, and a
-Cinder image whose NFS client is a stand-in. With LDAP=1, only Keystone and the operators of the latest release and of
+Besides the images of `make images`, the tests need a pause image, the operator of the previous release, and a
+Cinder image whose NFS client is a stand-in. With LDAP=1, only Keystone and the operators of the previous release and of
 this checkout are built.
 """
 
@@ -25,7 +25,7 @@ HOME = Path(os.environ["CLUSTER_HOME"])
 REGISTRY = os.environ["REGISTRY"]
 BASE = "localhost/moorage-test/debian:{suite}"
 PYTHON_BASE = "localhost/moorage-test/python:3.14"
-RELEASES = ("b078949", "1aa9512", "c38b39f", "681f8c6", "72ea0cd", "5ec033f", "48cd4ac", "d236467", "878fffff")
+PREVIOUS_RELEASE = "878fffff"
 
 
 def build_base(builder: Builder, suite: str) -> None:
@@ -100,10 +100,9 @@ def main() -> None:
     subprocess.run([*make, *bases, f"REGISTRY={REGISTRY}", f"BUILD_FLAGS={flags}"], check=True)
 
     print("building the images that only the tests use", flush=True)
-    old_operators = [release_image(release) for release in (RELEASES[-1:] if os.environ.get("LDAP") else RELEASES)]
-    for image in old_operators:
-        builder.build(image)
-    tags = [builder.tag(image) for image in (*(images()[name] for name in names), *old_operators)]
+    previous_operator = release_image(PREVIOUS_RELEASE)
+    builder.build(previous_operator)
+    tags = [builder.tag(image) for image in (*(images()[name] for name in names), previous_operator)]
     if "cinder" in names:
         stand_in = ROOT / "tests/cluster/nfs-image"
         nfs = Image("moorage-test/cinder-nfs:29.0.0", stand_in / "Containerfile", stand_in)

@@ -7,7 +7,7 @@
 . "$(dirname "$0")/common.sh"
 cd "$HERE/../../.."
 tests=(tests/cluster)
-[ -z "${LDAP:-}" ] || tests=(tests/cluster/test_{release_upgrade,keystone}.py -k "test_keystone.py or latest")
+[ -z "${LDAP:-}" ] || tests=(tests/cluster/test_{release_upgrade,keystone}.py)
 pytest=(.venv/bin/python -m pytest --verbose --verbose --durations="${DURATIONS:-10}" -m "not acceptance" "${@:-${tests[@]}}")
 
 [ "$(id -u)" = 0 ] || fail "make cluster must run as root"

@@ -11,7 +11,7 @@ from moorage.runtime.install import NAMESPACE
 from moorage.runtime.lease import leader_version
 
 _UNKNOWN: Final = "unknown"
-"""Releases up to 0.4 do not publish their version."""
+"""The version of an operator that does not publish one."""
 
 
 async def running_operator(client: Client) -> str | None:

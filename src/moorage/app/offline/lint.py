@@ -40,20 +40,8 @@ def lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool = False,
     """Lint the manifests in `paths` as an update of those in `old`.
 
     `prune` declares that `paths` is complete, so that objects found only in `old` would be deleted. `upgrade` adds
-    the lines to write before an upgrade, also for the delegation service's configuration files.
+    the lines to write before an upgrade from the previous release.
     """
-    if not upgrade:
-        return _lint_files(paths, old, prune=prune, upgrade=False)
-
-    from .upgrade import split_paths, upgrade_findings
-
-    manifest_paths, configs = split_paths(paths)
-    result = _lint_files(manifest_paths, old, prune=prune, upgrade=True)
-    findings = [finding for config in configs for finding in upgrade_findings(config)]
-    return result._replace(objects=result.objects + len(configs), findings=(*result.findings, *findings))
-
-
-def _lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool, upgrade: bool) -> LintResult:
     given, notes, overrides = manifest_files.load(paths)
     notes += map(_overridden, overrides)
     stored = _read_old(old, notes)
@@ -118,15 +106,15 @@ def _role_changes(given: Sequence[Manifest], stored: Sequence[Manifest]) -> tupl
 
 def _upgrade_warnings(given: Sequence[Manifest]) -> Iterator[Finding]:
     """Admit the manifests as stored objects, so that a value which is refused when new hides no other line."""
-    from .upgrade import upgrade_warnings  # loads Keystone's models
+    from moorage.pocketid.changed_defaults import of_resource  # loads Pocket-ID's models
 
     stored = _admit(given, [item.object for item in given])
     places = {(item.kind, item.key): item for item in given}
 
-    for obj in (*stored.admitted, *stored.others):
+    for obj in stored.admitted:
         if item := places.get((obj["kind"], Manifest("", 0, obj).key)):
-            for path, message in upgrade_warnings(obj):
-                yield Finding.at(item, "warning", path, "Upgrade", message)
+            for changed in of_resource(obj):
+                yield Finding.at(item, "warning", changed.path, "Upgrade", str(changed))
 
 
 def _curly_quotes(given: Sequence[Manifest]) -> Iterator[Note]:

@@ -26,9 +26,17 @@ from moorage.runtime.manifests.files import Manifest
 
 from .overlay import Overlay
 from .pods import DeployedSimulation, MountedFiles, resources_of
-from .project_warnings import project_edit_warnings
 from .report import PlanReport, label
-from .resources import MANAGED_KINDS, Objects, admit, created, ignored_manifests, terminating, usable_manifests
+from .resources import (
+    MANAGED_KINDS,
+    Objects,
+    admit,
+    created,
+    ignored_manifests,
+    project_edit_warnings,
+    terminating,
+    usable_manifests,
+)
 from .simulation import identity_of, take_uids_from_markers
 from .transport import Reader
 

@@ -1,11 +1,10 @@
 """Describe the changes of KeystoneProjects that the writes of a plan do not show."""
 
-from collections.abc import Iterable, Iterator
-from typing import TYPE_CHECKING, Final
+from collections.abc import Iterator
+from typing import Final
 
 from moorage.core.listing import join_limited
-from moorage.core.meta import JsonObject, Key, is_terminating, key_of, text_at
-from moorage.keystone.project.edits import edit_warnings, replacement_warnings
+from moorage.core.meta import Key, is_terminating, key_of, text_at
 from moorage.keystone.project.preview import deletion_effect, is_only_released
 from moorage.keystone.roles.assignments import Assignment
 from moorage.keystone.roles.project_roles import roles_for
@@ -15,23 +14,9 @@ from moorage.openstack.identity.errors import IdentityError
 
 from .assignments import title_of
 from .overlay import Overlay
-
-if TYPE_CHECKING:
-    from .resources import Resources
+from .resources import Resources
 
 _ROLES_SHOWN: Final = 20
-
-
-def project_edit_warnings(stored: Iterable[JsonObject], resources: Resources) -> Iterator[str]:
-    """Yield the warnings of `lint --old`. `stored` are the objects from before the manifests were applied."""
-    before = {key_of(obj): PROJECT.parse(obj) for obj in stored if obj["kind"] == PROJECT.kind}
-    declared = (obj for obj in resources.projects if key_of(obj) in resources.declared_projects)
-    after = {key_of(obj): PROJECT.parse(obj) for obj in declared if not is_terminating(obj)}
-    removed = [project for key, project in before.items() if key not in after]
-
-    for key, project in after.items():
-        warnings = edit_warnings(before[key], project) if key in before else replacement_warnings(project, removed)
-        yield from (f"{PROJECT.kind} {key}: {warning}" for warning in warnings)
 
 
 def roles_of_projects(resources: Resources, backend: Key) -> set[Assignment]:

@@ -7,7 +7,6 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from moorage.apiserver.patch import merge_patch
-from moorage.app.plan.project_warnings import project_edit_warnings
 from moorage.app.plan.report import label
 from moorage.app.plan.resources import (
     MANAGED_KINDS,
@@ -18,6 +17,7 @@ from moorage.app.plan.resources import (
     assemble,
     created,
     ignored_manifests,
+    project_edit_warnings,
     terminating,
     usable_manifests,
 )

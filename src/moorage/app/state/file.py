@@ -74,8 +74,8 @@ class State(BaseModel):
         recorded: the revision that the record had when this was saved, or "" if there was no record.
         requests: annotations that commands have set, by the `label` of a backend or project.
         released: the backends whose files have outlived them.
-        history: oldest first. The file has it inside `keystone`, because release 0.5 refuses other top-level keys.
-        projects: is left out of the file while it is empty, for the same reason.
+        history: oldest first. The file has it inside `keystone`.
+        projects: is left out of the file while it is empty.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")

@@ -49,7 +49,7 @@ def _skipped_input(skipped: Sequence[Note], backends: Collection[Key]) -> Iterat
     for note in skipped:
         if isinstance(note, Unread):
             yield f"{note.file} ({note.message})"
-        elif isinstance(note, Hidden):  # releases up to 0.5 applied hidden files
+        elif isinstance(note, Hidden):  # the state may hold a resource from a file that is now skipped
             for item in readable_in(Path(note.file)):
                 if item.kind in MANAGED_KINDS and item.key.name in names:
                     yield f"{item.file} is hidden"

@@ -83,7 +83,7 @@ def monitor_container(
         options |= {"cluster": storage.cluster_name, "user": storage.user, "pool": storage.pool}
     options |= {"binary": binary, "field": field}
     arguments = [f"--{name}={value}" for name, value in options.items() if value is not None]
-    command = pods.script("monitor.py", type_, *arguments, *(f"--broker={item}" for item in baseline.brokers))
+    command = pods.script("monitor.py", type_, *arguments)
     transport = [item for item in pods.credentials_env(instance) if item["name"] == "OS_DEFAULT__TRANSPORT_URL"]
     return {
         **_monitor(instance, baseline, command, volumes, transport),

@@ -58,9 +58,7 @@ class Cloud:
         self, method: str, *path: str, body: JsonObject | None = None, query: JsonObject | None = None
     ) -> JsonObject:
         """Call the delegation API. `path` are the segments after /v4."""
-        base = self._delegation_url()
-        headers = {"X-Include-Workloads": "true"}  # without it, a node of 0.8 silently omits grants to workloads
-        return self._send(method, f"{base}/v4", path, body, query, headers=headers)
+        return self._send(method, f"{self._delegation_url()}/v4", path, body, query)
 
     def collect(self, collection: str, *path: str, query: JsonObject | None = None) -> list[JsonObject]:
         """Read every page of a list."""

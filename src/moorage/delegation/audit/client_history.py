@@ -15,7 +15,7 @@ class ClientChange:
     new: Client
     outcome: str
     in_backup: bool | None = None
-    """None for a change without an ID, as releases up to 0.3.0 wrote them."""
+    """None for a change that was logged without an ID."""
 
 
 def last_state(stored: State, changes: Sequence[ClientChange]) -> tuple[State, bool]:

@@ -32,7 +32,7 @@ class Registration(Record):
     peers: str
     """A digest of the other processes' IDs. A new one may run on a copy, so this process registers again."""
     node: str = ""
-    """The node's ID. Release 0.4.0 leaves it out."""
+    """The node's ID, or empty if the stored record lacks it."""
 
 
 @dataclass(slots=True)
@@ -119,7 +119,7 @@ def unread_nodes(
     """The nodes whose log was not read, except the retired ones."""
     absent = [node for node in nodes if node.identity.id and node.identity.id not in coverage.nodes]
 
-    # A process of release 0.4.0 is listed under a lost node and its replacement, but counts only against the first.
+    # A process without a node ID is listed under a lost node and its replacement, but counts only against the first.
     explained = {process for node in (*absent, *retired) for process in node.processes}
 
     def is_outdated(node: RegisteredNode) -> bool:

@@ -1,7 +1,7 @@
 """Distinguish another store from an older state of the same one.
 
 A store's ID is a change with the number 0. `init` and `restore` each write a new one, and a restored store also keeps
-those of its predecessors. Nodes remember them like any other change, and so does release 0.4.0.
+those of its predecessors. Nodes remember them like any other change.
 """
 
 from collections.abc import Mapping
@@ -36,7 +36,7 @@ def is_foreign(node: Checkpoint, store: Checkpoint) -> bool:
     if not all(map(_is_from_upgrade, unknown)):
         return True
 
-    # This may be the node's own store from before its upgrade. If that was from release 0.3.0, it has no history.
+    # This may be the node's own store from before its upgrade. Such a store may have recorded no changes.
     has_history = any(change != BASELINE and not _is_from_upgrade(change) for change in store.last_changes())
     return has_history and not node.shares_history(store)
 
@@ -65,7 +65,7 @@ def refuse_unrelated_logs(checkpoints: Mapping[Path, Checkpoint], backup: Checkp
     if not store_ids(backup):
         return
 
-    # A node of release 0.4.0 knows only the changes since it started, so another may have to link it to the backup.
+    # A checkpoint may lack the changes from before its node started, so another may have to link it to the backup.
     related = backup.model_copy(deep=True)
     for checkpoint in filter(backup.shares_history, checkpoints.values()):
         related.merge(checkpoint)

@@ -5,7 +5,8 @@ from dataclasses import replace
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 
-from .state import Observed, ReconcileError, Write
+from .errors import ReconcileError
+from .state import Observed, Write
 
 
 async def apply(ctx: ReconcileContext, state: Observed, write: Write) -> Observed:

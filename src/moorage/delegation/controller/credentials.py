@@ -11,7 +11,7 @@ from moorage.core.urls import url_fault
 from moorage.http.tls import client_context
 from moorage.openstack.identity.tokens import Login
 
-from .state import ReconcileError
+from .errors import ReconcileError
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,8 +15,9 @@ from moorage.runtime.probes import Probe
 from moorage.runtime.spec import Index
 
 from .credentials import Credentials, read_credentials
+from .errors import ReconcileError
 from .registry import Registry
-from .state import Observed, ReconcileError, marker
+from .state import Observed, marker
 from .types import KIND
 
 BY_MARKER: Final = Index(KIND.resource, "marker", lambda obj: [marker(obj["metadata"]["uid"])])

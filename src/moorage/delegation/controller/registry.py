@@ -19,7 +19,7 @@ from moorage.openstack.identity.requests import TIMEOUT, quoted
 from moorage.openstack.identity.tokens import Tokens
 
 from .credentials import Credentials
-from .state import ReconcileError
+from .errors import ReconcileError
 from .types import Spec
 
 _CHECK_USER: Final = "check the Secret's credentials, and that the user has the admin role with system scope"

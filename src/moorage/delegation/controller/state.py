@@ -1,4 +1,4 @@
-"""The observed state, the planned writes and the error that the reconcile phases exchange."""
+"""The observed state and the planned writes that the reconcile phases exchange."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -34,14 +34,6 @@ def retained_marker(service: DelegatableService) -> str:
 def disabled_marker(service: DelegatableService) -> str:
     """The same for a client that the deletion disabled, and that the recreated resource therefore enables."""
     return f"Disabled by the deletion of its DelegatableService ({json_digest(str(service.key))})"
-
-
-class ReconcileError(Exception):
-    """An expected failure, with the reason and message of the Ready condition."""
-
-    def __init__(self, reason: str, message: str, *, retry: bool = True) -> None:
-        super().__init__(message)
-        self.outcome: Failed | Stalled = Failed(reason, message) if retry else Stalled(reason, message)
 
 
 @dataclass(frozen=True, slots=True)

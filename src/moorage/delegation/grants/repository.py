@@ -11,9 +11,8 @@ grant-cleanup/{client id}           deleted clients whose grants are not all mar
 workload/{project id}/{name}        the grants that a login of this workload considers
 workload-fence/{project id}         written before a workload is deleted, so that no earlier creation arrives later
 
-For a grant to a workload, the record and index keys start with `workload-`. Nodes of 0.3.0 and earlier cannot parse
-such a grant, and never read those keys. For any grant that is limited to services, they start with `limited-`,
-because nodes of 0.5.0 and earlier would ignore the limit.
+For a grant to a workload, the record and index keys start with `workload-`. For any grant that is limited to services,
+they start with `limited-`.
 """
 
 import asyncio

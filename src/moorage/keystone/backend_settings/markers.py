@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 CREATED: Final = "created"
 ADOPTED: Final = "adopted"
 KEPT: Final = "kept"
-"""Does not say who created the object. Used on a deployed Keystone, and everywhere up to release 0.3.0."""
+"""Does not say who created the object. Used on a deployed Keystone, and in markers that lack an origin."""
 
 RESTRICTION_DIGEST_LENGTH: Final = 8
 MAX_RESTRICTIONS: Final = 250

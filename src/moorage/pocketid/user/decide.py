@@ -10,7 +10,6 @@ from typing import Final
 from moorage.core.outcome import Done, Outcome, Stalled, Waiting
 from moorage.core.timestamps import format_timestamp
 from moorage.pocketid.lifecycle.claims import (
-    MANAGED_CLAIMS,
     claims_are_accepted,
     claims_are_exact,
     remove_undeclared_claims,
@@ -22,6 +21,7 @@ from moorage.pocketid.lifecycle.deletion import (
     finalize_if_absent,
     retain_by_instance,
 )
+from moorage.pocketid.lifecycle.managed_claims import MANAGED_CLAIMS
 from moorage.pocketid.lifecycle.rules import (
     Decision,
     Rule,

@@ -11,7 +11,7 @@ from typing import Any, Final
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 from moorage.core.timestamps import format_timestamp
-from moorage.pocketid.lifecycle.claims import desired_claims, sorted_claims
+from moorage.pocketid.lifecycle.managed_claims import desired_claims, sorted_claims
 from moorage.pocketid.lifecycle.state import ExternalResourceState, RequestFailure, SharedPlan
 from moorage.pocketid.rest.models import Claim, CreatedApiKey, User, nfc
 from moorage.pocketid.rest.version import Feature

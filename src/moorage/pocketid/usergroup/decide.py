@@ -6,7 +6,6 @@ from typing import Final
 from moorage.core.listing import join_limited
 from moorage.core.outcome import Outcome, Waiting
 from moorage.pocketid.lifecycle.claims import (
-    MANAGED_CLAIMS,
     claims_are_accepted,
     claims_are_exact,
     remove_undeclared_claims,
@@ -17,6 +16,7 @@ from moorage.pocketid.lifecycle.deletion import (
     delete_external,
     release,
 )
+from moorage.pocketid.lifecycle.managed_claims import MANAGED_CLAIMS
 from moorage.pocketid.lifecycle.rules import (
     PRECONDITIONS,
     Decision,

@@ -4,7 +4,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from moorage.core.outcome import Done, Outcome
-from moorage.pocketid.lifecycle.claims import MANAGED_CLAIMS, managed_claim_keys
+from moorage.pocketid.lifecycle.managed_claims import MANAGED_CLAIMS, managed_claim_keys
 from moorage.pocketid.lifecycle.report import (
     SHARED_EVENTS,
     SHARED_REASONS,

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from functools import cached_property
 
-from moorage.pocketid.lifecycle.claims import desired_claims, sorted_claims
+from moorage.pocketid.lifecycle.managed_claims import desired_claims, sorted_claims
 from moorage.pocketid.lifecycle.state import ReleasableState, SharedPlan
 from moorage.pocketid.rest.models import Claim, Group, nfc
 from moorage.pocketid.rest.version import Feature

@@ -5,7 +5,7 @@ from tests.keystone.external.federated import oidc, saml
 
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.keystone.backend.rollout.identity_gate import gate, lost_authorities_hold
-from moorage.keystone.backend_settings.compare.provider_defaults import default_protections, omitted_settings
+from moorage.keystone.backend_settings.compare.provider_defaults import omitted_settings
 from moorage.keystone.backend_settings.federation.desired import rules_of
 from moorage.keystone.delivery.records.accepted import accepted_backend, record
 from moorage.keystone.types.backend import KIND
@@ -127,8 +127,6 @@ def test_protection_that_is_not_in_effect_is_held(manifest, values):
     served = gate(backend).backend
 
     assert held_fields(backend) == list(values)
-    assert {setting.path: setting.unrecorded for setting in default_protections(backend.spec)} == values
-    assert default_protections(served.spec) == []
     for path, value in values.items():
         assert f"`{path.rpartition('.')[2]}: {value}`" in gate(backend).held.message
 
@@ -145,7 +143,7 @@ def test_rules_that_admit_no_empty_id_gain_no_waiver():
 def test_directory_has_no_such_settings():
     spec = KIND.parse(oidc()).spec.model_copy(update={"oidc": None})
 
-    assert (default_protections(spec), list(omitted_settings(spec, spec))) == ([], [])
+    assert list(omitted_settings(spec, spec)) == []
 
 
 def test_hold_quotes_the_delimiter_for_yaml():

@@ -112,8 +112,7 @@ class Client:
         return f"{self._base}/service-grants/{quote(grant_id, safe='')}"
 
     def _page(self, collection: str, query: Json) -> Json:
-        headers = {"X-Include-Workloads": "true"}  # without it, a node of 0.8 silently omits grants to workloads
-        return dict(self._send("GET", f"{self._base}/{collection}", params=query, headers=headers).json())
+        return dict(self._send("GET", f"{self._base}/{collection}", params=query).json())
 
     def _list(self, member: str, collection: str, filters: Json) -> Iterator[Json]:
         for page in self._pages(collection, filters):

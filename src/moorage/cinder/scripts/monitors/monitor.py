@@ -206,7 +206,7 @@ def argument_parser() -> argparse.ArgumentParser:
     parser.add_argument("--field", default="spec.rbd", help="the path of the storage's settings, for messages")
     parser.add_argument("--port", type=int)
     parser.add_argument("--restart-after", type=int)
-    parser.add_argument("--broker", action="append", help="for the previous release's script, during an upgrade")
+    parser.add_argument("--broker", action="append", help="ignored; the operator of 0.9 passes it during a rollback")
     return parser
 
 

@@ -161,9 +161,3 @@ def _ca_reference(spec: Spec) -> SecretRef | None:
 def _metadata_url(spec: Spec) -> str | None:
     """Return the only address that a SAML provider's CA is for. Another address may well have a public CA."""
     return spec.saml.idp_metadata.url if spec.saml else None
-
-
-def default_protections(spec: Spec) -> list[Setting]:
-    """Return the omitted settings whose defaults are held back if the record lacks them."""
-    omitted = (setting for setting in _settings(spec).values() if setting.protects_by_default and setting.matters)
-    return [setting for setting in omitted if not setting.default_shortens(setting.unrecorded)]

@@ -57,7 +57,7 @@ def _kept_schema(backend: KeystoneIdentityBackend, objects: FederationObjects, p
 
 
 def saved_mapping(backend: KeystoneIdentityBackend) -> MappingRules | None:
-    """Return the mapping as it was at its adoption. Releases up to 0.4.0 saved no version."""
+    """Return the mapping as it was at its adoption. The record may lack the schema version."""
     adoption = backend.status.adoption
     if adoption is None or adoption.original is None or adoption.provider is None or not adoption.provider.mapping:
         return None

@@ -194,7 +194,7 @@ def initial_tags(state: BackendState) -> tuple[str, ...]:
 
 
 def lineage_is_current(state: BackendState) -> TagDomain | None:
-    """Follow an edit, and tag a domain that release 0.4.0 or earlier created."""
+    """Follow an edit, and tag a domain that has no lineage tag yet."""
     domain = state.found
     if domain is None or state.lineage is None:
         return None

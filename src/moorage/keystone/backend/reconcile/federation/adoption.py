@@ -65,7 +65,7 @@ def _original(state: FederationState) -> JsonObject | None:
 
 
 def _with_schema_version(state: FederationState, stored: Adoption) -> Adoption:
-    """Complete a record of release 0.4.0 or earlier, while Keystone still has the original rules."""
+    """Complete a record that lacks the schema version, while Keystone still has the original rules."""
     mapping = state.objects.original if state.objects else None
     if mapping is None or stored.original != {"rules": list(mapping.rules)}:
         return stored
