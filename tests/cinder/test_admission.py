@@ -13,7 +13,7 @@ from tests.keystone import folders
 from moorage.cinder import SYSTEM, catalog
 from moorage.cinder.backend.admission import ADMISSION as BACKEND
 from moorage.cinder.service.admission import ADMISSION as SERVICE
-from moorage.cinder.service.holds import invariants
+from moorage.cinder.service.validation import invariants
 from moorage.runtime.manifests import files as manifest_files
 from moorage.runtime.manifests.offline import lint
 from moorage.schema.fielderror import INDEX

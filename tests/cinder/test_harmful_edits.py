@@ -4,7 +4,7 @@ import pytest
 from tests.cinder.harness import BACKEND, CINDER, cephx_key, deployed, example
 
 from moorage.cinder import catalog
-from moorage.cinder.backend.edits import lost_limits
+from moorage.cinder.backend.limits import lost_limits
 from moorage.cinder.types.backend import KIND
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.secret_data import secret_data

@@ -7,8 +7,8 @@ from hypothesis import strategies as st
 from tests.keystone.folders import CASES, plain
 
 from moorage.app.offline.lint import lint_files
-from moorage.cinder.service.backends.combinations import find_warnings
-from moorage.cinder.service.backup.target import backup_target
+from moorage.cinder.service.storage.backup_target import backup_target
+from moorage.cinder.service.validation.combinations import find_warnings
 from moorage.cinder.types.service import KIND
 from moorage.cinder.workload import memory
 

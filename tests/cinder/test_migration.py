@@ -6,7 +6,7 @@ import pytest
 from tests.cinder.harness import BACKEND, CINDER, EXAMPLES, cephx_key, deployed, example
 
 from moorage.app.offline.lint import lint_files
-from moorage.cinder.service.backends.combinations import migration_warnings
+from moorage.cinder.service.validation.combinations import migration_warnings
 from moorage.core.secret_data import secret_data
 from moorage.openstack.kinds import DEPLOYMENT, SECRET
 from moorage.runtime.manifests.offline import path_of

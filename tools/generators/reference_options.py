@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 
 from moorage.cinder.backend import admission, options
 from moorage.cinder.backup_backend import options as backup_options
-from moorage.cinder.service.config import option_rules
+from moorage.cinder.service.validation import option_rules
 from moorage.keystone.backend_settings.ldap import variant
 from moorage.keystone.backend_settings.ldap.options import WRITABLE
 

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from moorage.cinder.service.backends.storage_access import migration_secret
 from moorage.cinder.service.observe import vertical_autoscalers
+from moorage.cinder.service.storage.access import migration_secret
 from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.outcome import Stalled
 from moorage.core.secret import SecretText
@@ -20,15 +20,15 @@ from . import ceph
 from .backend import manifests as backend_manifests
 from .backend.render import Unrenderable, render_files
 from .indices import parent_key
-from .service.backends.attached import AttachedBackend
-from .service.backends.storage_access import MountedFiles, storage_access
-from .service.backup.render import BackupFiles, backup_deployment, backup_files
-from .service.backup.target import BackupTarget, backup_target
 from .service.connections.credentials import Secrets, secret_names
-from .service.connections.trials import trials_of
-from .service.pods import manifests
-from .service.pods.network import network_policy
+from .service.in_effect.connections import trials_of
+from .service.manifests import control_plane
+from .service.manifests.backup import BackupFiles, backup_deployment, backup_files
+from .service.manifests.network import network_policy
 from .service.render import SharedObjects, render_shared
+from .service.storage.access import MountedFiles, storage_access
+from .service.storage.attached import AttachedBackend
+from .service.storage.backup_target import BackupTarget, backup_target
 from .types.backend import KIND as BACKEND
 from .types.backend import CinderBackend
 from .types.backup_backend import KIND as BACKUP_BACKEND
@@ -119,7 +119,7 @@ def _render_cinder(
     in_effect = trials.applied_to(cinder)
     shared = render_shared(
         in_effect,
-        trials,
+        trials.credentials(),
         secrets,
         references.config_map(namespace, policy.name if policy else None),
         spec.open_stack_release,
@@ -158,7 +158,13 @@ def _render_cinder(
 
 
 def _workloads(cinder: Cinder, baseline: Baseline) -> Iterator[JsonObject | None]:
-    for build in (manifests.db_sync, manifests.bootstrap, manifests.scheduler, manifests.api, manifests.db_purge):
+    for build in (
+        control_plane.db_sync,
+        control_plane.bootstrap,
+        control_plane.scheduler,
+        control_plane.api,
+        control_plane.db_purge,
+    ):
         yield build(cinder, baseline)
     yield workloads.service(cinder.instance)
-    yield manifests.disruption_budget(cinder)
+    yield control_plane.disruption_budget(cinder)

@@ -321,7 +321,7 @@ def _suspect_combinations(result: LintResult, stored: Sequence[JsonObject]) -> I
     """Import a system only if the input has one of its kinds."""
     kinds = {obj["kind"] for obj in result.admitted}
     if kinds & _CINDER_KINDS:
-        from moorage.cinder.service.backends import combinations
+        from moorage.cinder.service.validation import combinations
 
         yield from combinations.find_warnings(result.admitted)
     if any(value_at(obj, "spec", "policyOverrides", "configMapRef") for obj in result.admitted):

@@ -18,7 +18,8 @@ from moorage.schema.review import Admission, Finding, Review, Verdict, to_verdic
 from moorage.schema.structural import blocks_rules
 
 from . import options, overlaps
-from .edits import lost_limits, spec_edits, warnings_for
+from .limits import lost_limits
+from .storage_edits import spec_edits, warnings_for
 from .type_rules import check_types
 
 MAX_NAME: Final = 35

@@ -15,9 +15,9 @@ from moorage.runtime.spec import Finalized
 
 from . import manifests
 from .detach import detach, stop_earlier_removal, stop_service, sweep_secrets
-from .holds import deletion_hold, edit_lacks_key, remove_check_job, storage_hold
 from .render import Unrenderable
 from .state import BackendState, Plan
+from .storage import deletion_hold, missing_key, remove_check_job, storage_hold
 
 POLL: Final = 15.0
 """Seconds between checks of missing inputs, and of the volume service."""
@@ -37,7 +37,7 @@ def decide(state: BackendState) -> Plan | Outcome | Finalized:
     files = state.files
     if cinder is None:
         return Waiting(state.credentials.reason, state.credentials.message, after=POLL)
-    if files is None and not edit_lacks_key(state):
+    if files is None and not missing_key(state):
         return _skip(state) or Waiting(state.credentials.reason, state.credentials.message, after=POLL)
     if isinstance(files, Unrenderable):
         return _skip(state) or Stalled("WaitingForProjection", files.cause)

@@ -11,7 +11,7 @@ from typing import Final
 from moorage.cinder.types.service import DETACHING_PHASES, Cinder
 from moorage.cinder.workload import empty_check, names
 from moorage.cinder.workload.empty_check import Removal
-from moorage.core.edits import is_forced
+from moorage.core.holds import unless_forced, untested
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Outcome, Waiting
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
@@ -20,9 +20,9 @@ from moorage.openstack.workloads.jobs import job_state
 from moorage.runtime.children import Create, Remove
 from moorage.runtime.spec import Event, Finalized
 
-from .holds import remove_check_job
 from .manifests import labels, removal_job
 from .state import FINALIZER, FORCE_RELEASE, BackendState, ForgetRemoval, Plan, RecordRemoval
+from .storage import remove_check_job
 
 _POLL: Final = 10.0
 _ESCAPE: Final = f'or annotate the backend with {FORCE_RELEASE}="true" to leave its row in the registry'
@@ -35,7 +35,7 @@ def guarded_removal(state: BackendState, cinder: Cinder, now: datetime) -> Remov
         return None
 
     revision = empty_check.revision_of(meta.uid)
-    if is_forced(meta.annotations, revision) or meta.annotations.get(FORCE_RELEASE) == "true":
+    if not unless_forced(untested(revision), meta.annotations) or meta.annotations.get(FORCE_RELEASE) == "true":
         return None
 
     service = state.backend.status.volume_service

@@ -1,51 +1,34 @@
-"""Keep a volume service on its running settings until the new ones have passed their test, and its moves have ended."""
+"""List the reasons for which the edit or deletion of a CinderBackend is held back."""
 
-from moorage.cinder import ceph
-from moorage.cinder.types.backend import CinderBackend
-from moorage.cinder.workload import names, storage_check
-from moorage.cinder.workload.scripts import scripts_bundle
-from moorage.cinder.workload.storage_check import Hold
-from moorage.core.conditions import find
-from moorage.core.edits import CHANGE_HELD_BACK, HeldChange
-from moorage.openstack.kinds import JOB
-from moorage.openstack.trial.run import leftover
-from moorage.render.ini import read_ini
-from moorage.runtime.children import Remove
+from typing import Final
 
-from .manifests import labels
-from .render import describe_faults, kept_limits
+from moorage.cinder.workload.storage_check import STRANDS_DATA
+from moorage.core import holds
+from moorage.core.edits import HeldChange
+
+from .render import describe_faults, omitted_limits
 from .state import BackendState
+from .storage import deletion_hold, missing_key, storage_hold
 
-WAITING_FOR_MOVES = "WaitingForMoves"
-_MOUNTED_FIELDS = {"cluster_name": "rbd_cluster_name", "user": "rbd_user", "pool": "rbd_pool"}
-
-
-def storage_hold(state: BackendState) -> Hold | None:
-    if edit_lacks_key(state):
-        message = f"the service keeps its previous settings: spec.rbd.keySecretRef: {state.credentials.message}"
-        held = HeldChange(state.credentials.reason, "", message, ("spec.rbd.keySecretRef",))
-        return Hold(CHANGE_HELD_BACK, message, change=held)
-
-    cinder = state.cinder
-    change = state.storage_change
-    if cinder is None or change is None or state.baseline is None or change.new.secret == state.mounted_secret:
-        return None
-
-    # The service may still have the scripts of another release, whose exit codes differ.
-    baseline = state.baseline.model_copy(update={"scripts": scripts_bundle(cinder).name})
-    name = storage_check.job_name(names.volume_deployment(cinder.metadata.name, state.name))
-    marks = labels(cinder, state.backend, storage_check.KEY_CHECK)
-    job = storage_check.check_job(cinder, baseline, cinder.spec.volume.deployment, name, marks, change)
-    return storage_check.hold(change, job, state.check)
+WAITING_FOR_MOVES: Final = "WaitingForMoves"
 
 
-def deletion_hold(state: BackendState) -> Hold | None:
-    if state.removal is None or state.cinder is None or state.baseline is None:
-        return None
-    return state.removal.hold(state.cinder, state.baseline, state.empty_check)
+def volumes_left(state: BackendState) -> HeldChange | None:
+    hold = deletion_hold(state)
+    return hold.change if hold else None
 
 
-def move_hold(state: BackendState) -> Hold | None:
+def stranded_volumes(state: BackendState) -> HeldChange | None:
+    held = _rejected_storage(state)
+    return held if held and held.cause == STRANDS_DATA else None
+
+
+def failed_storage_test(state: BackendState) -> HeldChange | None:
+    held = _rejected_storage(state)
+    return held if held and held.cause != STRANDS_DATA else None
+
+
+def running_moves(state: BackendState) -> HeldChange | None:
     wait = state.move_wait
     if wait is None:
         return None
@@ -55,50 +38,40 @@ def move_hold(state: BackendState) -> Hold | None:
         f" until {wait.deadline:%Y-%m-%d %H:%M:%S} UTC (the Cinder's spec.volume.moveWaitSeconds). An earlier"
         " restart interrupts them"
     )
-    return Hold(WAITING_FOR_MOVES, message, change=HeldChange(WAITING_FOR_MOVES, wait.revision, message))
+    return HeldChange(WAITING_FOR_MOVES, wait.revision, message)
 
 
-def option_hold(state: BackendState) -> Hold | None:
+def unreadable_options(state: BackendState) -> HeldChange | None:
     if not state.option_faults:
         return None
 
     message = f"the service keeps the previous value of {describe_faults(state.option_faults)}"
-    return Hold(CHANGE_HELD_BACK, message, change=HeldChange("ConfigError", "", message, tuple(state.option_faults)))
+    return HeldChange("ConfigError", "", message, tuple(state.option_faults))
 
 
-def limit_hold(state: BackendState) -> Hold | None:
-    held = kept_limits(state.backend, state.mounted_files or {}).held("The volume service")
-    return Hold(CHANGE_HELD_BACK, held.message, change=held) if held else None
+def lost_limits(state: BackendState) -> HeldChange | None:
+    return omitted_limits(state.backend, state.mounted_files or {}).held("The volume service")
 
 
-def edit_lacks_key(state: BackendState) -> bool:
-    """Whether a running backend was edited and has no usable key, as after a typo in the name of its Secret.
-
-    A key that this generation did have was withdrawn instead, which stops the service.
-    """
-    if state.credentials.is_true or state.backend.spec.rbd is None or not state.mounted_files:
-        return False
-
-    before = find(state.stored, state.credentials.type)
-    return not (before and before.is_true and before.observed_generation == state.backend.metadata.generation)
-
-
-def backend_in_effect(state: BackendState) -> CinderBackend:
-    """The backend with the pool or export of its mounted files."""
-    spec = state.backend.spec
-    files = {name: data.decode(errors="replace") for name, data in (state.mounted_files or {}).items()}
-    options = read_ini(files.get("backend.conf", "")).get(state.name, {})
-
-    if spec.rbd is not None and "ceph.conf" in files:
-        mounted = {field: options[option] for field, option in _MOUNTED_FIELDS.items() if option in options}
-        pool = spec.rbd.model_copy(update={**mounted, "monitors": ceph.monitors_in(files["ceph.conf"])})
-        spec = spec.model_copy(update={"rbd": pool})
-    elif spec.nfs is not None and "shares" in files:
-        export = spec.nfs.mounted_as(files["shares"].strip(), options.get("nfs_mount_options", ""))
-        spec = spec.model_copy(update={"nfs": export})
-
-    return state.backend.model_copy(update={"spec": spec})
+CHECKS: Final[holds.Checks[BackendState]] = (
+    volumes_left,  # first, because the edits of a deleted backend matter least
+    # These keep all of the backend's settings.
+    missing_key,
+    stranded_volumes,
+    failed_storage_test,
+    running_moves,  # only settings that may be rolled out need a restart
+    # These keep single options, and the rest of the edit is rolled out.
+    unreadable_options,
+    lost_limits,
+)
 
 
-def remove_check_job(state: BackendState) -> tuple[Remove, ...]:
-    return leftover(JOB, state.check.job, state.cinder.metadata.uid) if state.cinder else ()
+def held_change(state: BackendState, *, is_projected: bool) -> HeldChange | None:
+    """Return the objections for the status. A backend that is not projected has no settings to keep."""
+    checks = CHECKS if is_projected else (volumes_left,)
+    return holds.held_change(checks, state, state.backend.metadata.annotations)
+
+
+def _rejected_storage(state: BackendState) -> HeldChange | None:
+    hold = storage_hold(state) if state.storage_change else None
+    return hold.change if hold else None

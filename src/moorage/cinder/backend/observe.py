@@ -16,7 +16,7 @@ from moorage.cinder.workload.failures import list_pods, observed_run, pod_failur
 from moorage.cinder.workload.health import pod_report
 from moorage.cinder.workload.storage_check import Access, StorageChange
 from moorage.core import conditions
-from moorage.core.edits import is_forced
+from moorage.core.holds import unless_forced, untested
 from moorage.core.meta import JsonObject, Key, controlled_by, controller_of, status_of, text_at, value_at
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
 from moorage.openstack.trial.run import Run
@@ -28,12 +28,12 @@ from . import type_job
 from .credentials import CREDENTIALS_READY, resolve_key
 from .detach import guarded_removal
 from .findings import backend_findings
-from .holds import backend_in_effect, deletion_hold
 from .manifests import labels, storage_of
 from .render import option_faults, render_files
 from .rollout import allowed_wait, desired_deployment
 from .running_moves import has_running_move
 from .state import BackendState, MoveWait
+from .storage import backend_in_effect, deletion_hold
 
 
 async def observe(host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Key) -> BackendState | None:
@@ -102,10 +102,10 @@ async def _with_parent(ctx: ReconcileContext, state: BackendState, cinder: Cinde
         pods=await pod_report(ctx, subject, cinder.instance, deployment, host, selector) if deployment else PodReport(),
     )
     change = _storage_change(ctx, state, host)
-    if change and is_forced(backend.metadata.annotations, change.revision):
-        state = replace(state, forced_fields=change.location_fields)
-    elif change:
+    if change and unless_forced(untested(change.revision), backend.metadata.annotations):
         state = replace(state, storage_change=change, check=await observed_run(ctx, cinder.instance, state.check.job))
+    elif change:
+        state = replace(state, forced_fields=change.location_fields)
 
     state = replace(state, desired=desired_deployment(state), types=await _type_progress(ctx, state, cinder))
     return replace(state, move_wait=await _move_wait(ctx, state, cinder))

@@ -16,7 +16,7 @@ from moorage.openstack.config.options import allowed, unreadable
 from moorage.render.bundle import Bundle
 from moorage.render.ini import UnsafeValue, encode, read_ini, render_ini
 
-from .edits import BACKEND_SECTION, lost_limits
+from .limits import BACKEND_SECTION, lost_limits
 from .options import denial
 
 BACKEND_DIR: Final = "/etc/cinder/backends.conf.d"
@@ -50,7 +50,8 @@ def render_files(
     for option in unreadable(BACKEND_TYPES, driver_section(spec.type), extra, running):
         del extra[option]
         extra |= {option: running[option]} if option in running else {}
-    extra |= kept_limits(backend, mounted or {}).options.get(BACKEND_SECTION, {})
+    kept = omitted_limits(backend, mounted or {}).unless_forced(backend.metadata.annotations)
+    extra |= kept.options.get(BACKEND_SECTION, {})
 
     try:
         if spec.type == "NFS" and spec.nfs is not None:
@@ -87,11 +88,10 @@ def option_faults(backend: CinderBackend, mounted: Mapping[str, bytes]) -> dict[
     return {f"spec.extraOptions[{key}]": expected for key, expected in found.items()}
 
 
-def kept_limits(backend: CinderBackend, mounted: Mapping[str, bytes]) -> Kept:
-    """Return the mounted limits that the manifest omits, unless their removal is forced."""
+def omitted_limits(backend: CinderBackend, mounted: Mapping[str, bytes]) -> Kept:
+    """Return the mounted limits that the manifest omits."""
     running = options_in_effect(backend.metadata.name, mounted)
-    lost = lost_limits(running or Lines.recorded(backend.status.held_change).options.get("", {}), backend.spec)
-    return lost.unless_forced(backend.metadata.annotations or {})
+    return lost_limits(running or Lines.recorded(backend.status.held_change).options.get("", {}), backend.spec)
 
 
 def describe_faults(faults: Mapping[str, str]) -> str:

@@ -11,11 +11,12 @@ from moorage.cinder.types.service import Phase
 from moorage.cinder.workload import names
 from moorage.cinder.workload.availability import service_check
 from moorage.cinder.workload.diagnosis import DIAGNOSES
+from moorage.cinder.workload.empty_check import NOT_EMPTY
 from moorage.cinder.workload.exports import one_machine_advice, one_machine_write_advice
 from moorage.cinder.workload.findings import summarize
 from moorage.cinder.workload.storage_check import HELD_BACK, HOLD_REASONS, LOCATION_FIELDS, Hold
 from moorage.core.conditions import Condition, aggregate, false, find, true
-from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT, combined
+from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT, HeldChange
 from moorage.core.health import Check
 from moorage.core.meta import JsonObject, status_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled
@@ -27,10 +28,11 @@ from moorage.runtime.clusters.placement import UNAVAILABLE
 from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Event, Report
 
-from .holds import WAITING_FOR_MOVES, backend_in_effect, deletion_hold, limit_hold, move_hold, option_hold, storage_hold
+from .holds import WAITING_FOR_MOVES, held_change
 from .manifests import storage_of
 from .render import describe_faults
 from .state import CONFIG_PROJECTED, BackendState
+from .storage import backend_in_effect, deletion_hold, storage_hold
 from .type_job import APPLIED, APPLYING, FAILED, TYPES_READY
 
 SERVICE_UP: Final = "ServiceUp"
@@ -54,9 +56,8 @@ def report(state: BackendState, outcome: Outcome) -> Report:
     if state.deleting:
         return _detaching(state, outcome)
 
-    finders = (storage_hold, move_hold, option_hold, limit_hold) if isinstance(outcome, Done) else ()
-    holds = [hold for find_hold in finders if (hold := find_hold(state))]
-    projected = _config_projected(state, outcome, holds[0] if holds else None)
+    held = held_change(state, is_projected=isinstance(outcome, Done))
+    projected = _config_projected(state, outcome, held)
     types = state.types.condition if state.types else find(state.stored, TYPES_READY)
     parts = [state.credentials, *filter(None, (projected, types))]
     required = ("CredentialsReady", *([TYPES_READY] if types else []), CONFIG_PROJECTED)
@@ -82,7 +83,7 @@ def report(state: BackendState, outcome: Outcome) -> Report:
         },
         events=events,
         checks=_checks(state, phase, service, cause.message),
-        held=combined(hold.change for hold in (deletion, *holds) if hold),
+        held=held,
     )
 
 
@@ -132,9 +133,13 @@ def _detaching(state: BackendState, outcome: Outcome) -> Report:
     return Report(conditions, {"volumeService": status, "findings": None}, state.events, checks=())
 
 
-def _config_projected(state: BackendState, outcome: Outcome, hold: Hold | None) -> Condition | None:
-    if hold is not None:
+def _config_projected(state: BackendState, outcome: Outcome, held: HeldChange | None) -> Condition | None:
+    if isinstance(outcome, Done) and (hold := storage_hold(state)):  # includes a test that has no result yet
         return false(CONFIG_PROJECTED, hold.reason, hold.message)
+    if held and (edit := next((item for item in held.each if item.cause != NOT_EMPTY), None)):
+        reason = WAITING_FOR_MOVES if edit.cause == WAITING_FOR_MOVES else CHANGE_HELD_BACK
+        return false(CONFIG_PROJECTED, reason, edit.message)
+
     if state.cinder is not None and not state.credentials.is_true:
         return find(state.stored, CONFIG_PROJECTED)  # not observed until the credentials are ready
     if isinstance(outcome, Done):

@@ -4,14 +4,14 @@ from datetime import datetime, timedelta
 
 from moorage.cinder.types.service import DEFAULT_MOVE_WAIT_SECONDS
 from moorage.core.digest import json_digest
-from moorage.core.edits import is_forced
+from moorage.core.holds import unless_forced, untested
 from moorage.core.meta import JsonObject, text_at
 from moorage.render.bundle import Bundle
 from moorage.runtime.projection import rolled_out
 
 from . import manifests
-from .holds import backend_in_effect, storage_hold
 from .state import BackendState, MoveWait
+from .storage import backend_in_effect, storage_hold
 
 
 def desired_deployment(state: BackendState) -> JsonObject | None:
@@ -46,10 +46,9 @@ def allowed_wait(state: BackendState, storage_revision: str, now: datetime) -> M
         return None  # only a restart ends the access to these exports
 
     revision = f"moves-{json_digest([live['metadata']['generation'], _template_hash(desired)])[:8]}"
-    forcing = [revision]
-    if manifests.mounted_secret(desired) != state.mounted_secret:
-        forcing.append(storage_revision)  # the annotation has room for one revision
-    if is_forced(state.backend.metadata.annotations, *forcing):
+    has_new_files = manifests.mounted_secret(desired) != state.mounted_secret
+    also_forced_by = [storage_revision] if has_new_files else []
+    if not unless_forced(untested(revision, *also_forced_by), state.backend.metadata.annotations):
         return None
 
     stored = state.backend.status.waiting_for_moves_since

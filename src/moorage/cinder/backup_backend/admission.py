@@ -8,7 +8,7 @@ from typing import Final
 from pydantic import ValidationError
 
 from moorage.cinder import catalog
-from moorage.cinder.backend.edits import export_edits, pool_edits, warnings_for
+from moorage.cinder.backend.storage_edits import export_edits, pool_edits, warnings_for
 from moorage.cinder.types.backup_backend import KIND, CinderBackupBackendSpec
 from moorage.cinder.validation import check_options, check_storage, cinder_of
 from moorage.core.edits import Edit

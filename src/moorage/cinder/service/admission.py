@@ -4,12 +4,10 @@ from collections.abc import Callable, Iterator
 from typing import Final
 
 from moorage.cinder.scripts.patches.catalog import PATCHES
-from moorage.cinder.service.config import option_rules
 from moorage.cinder.service.connections import queues
 from moorage.cinder.service.connections.transport import vhost_fault
-from moorage.cinder.service.holds import invariants
-from moorage.cinder.service.holds.edits import edit_warnings
-from moorage.cinder.service.upgrade.candidate import path_fault
+from moorage.cinder.service.in_effect.image import path_fault
+from moorage.cinder.service.validation.edit_warnings import edit_warnings
 from moorage.cinder.types.service import KIND, PROFILE, Cinder
 from moorage.cinder.validation import check_addresses, check_ceph_pool
 from moorage.cinder.workload.memory import conversion_warnings
@@ -25,6 +23,8 @@ from moorage.openstack.releases import release_of_tag
 from moorage.openstack.types import Deployment
 from moorage.schema.fielderror import FieldError, forbidden, invalid
 from moorage.schema.review import Admission, Finding, Review, Verdict, to_verdict
+
+from .validation import invariants, option_rules
 
 MAX_NAME: Final = 43
 """The name of the CronJob `<name>-db-purge` may have 52 characters."""

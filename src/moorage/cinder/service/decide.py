@@ -7,19 +7,15 @@ backup service and the API, in that order; then migrate the data and restart the
 
 from typing import Final
 
-from moorage.cinder.service.adoption import database as adoption
-from moorage.cinder.service.backends.decide import backends_projected, migration, orphans_removed, volume_services
-from moorage.cinder.service.backup.render import BackupFiles, backup_deployment
-from moorage.cinder.service.backup.status import backup_job_names, missing_host_mount, monitor_fault, storage_hold
-from moorage.cinder.service.connections import decide as decide_trials
-from moorage.cinder.service.health.verdict import CATALOG_ENTRY_MISSING, request_failure
-from moorage.cinder.service.holds import invariants
-from moorage.cinder.service.pods import manifests
-from moorage.cinder.service.pods.network import held_egress, network_policy
+from moorage.cinder.service.in_effect.image import path_fault
+from moorage.cinder.service.manifests.backup import BackupFiles, backup_deployment
+from moorage.cinder.service.manifests.network import network_policy
 from moorage.cinder.service.render import SharedObjects
+from moorage.cinder.service.rules.backends import backends_projected, migration, orphans_removed, volume_services
+from moorage.cinder.service.rules.backup import backup_job_names, missing_host_mount, monitor_fault, storage_hold
+from moorage.cinder.service.rules.network import held_egress
+from moorage.cinder.service.rules.verdict import CATALOG_ENTRY_MISSING, request_failure
 from moorage.cinder.service.state import CinderState, Plan, RuleResult
-from moorage.cinder.service.upgrade import gate, trial
-from moorage.cinder.service.upgrade.candidate import path_fault
 from moorage.cinder.types.service import PROFILE
 from moorage.cinder.workload.availability import has_ready_pod
 from moorage.cinder.workload.baseline import annotation_of, baseline_of
@@ -45,6 +41,11 @@ from moorage.runtime.failures.pod_failures import with_rollout_causes
 from moorage.runtime.pipeline import NOT_APPLICABLE, Groups, Rule, Satisfied, next_decision
 from moorage.runtime.projection import KEEP, replaced, rolled_out
 
+from .manifests import control_plane
+from .rules import adoption, image_trial, upgrade_pause
+from .rules import connections as decide_trials
+from .validation import invariants
+
 _POLL: Final = 10.0
 
 
@@ -69,12 +70,12 @@ def declared_config(state: CinderState) -> RuleResult:
     return Waiting(CHANGE_HELD_BACK, held.message, after=HEALTHY_FOR) if held else NOT_APPLICABLE
 
 
-def held_network(state: CinderState) -> HeldChange | None:
+def omitted_network_policy(state: CinderState) -> HeldChange | None:
     return lost_network_policy(state.cinder, state.cinder.spec.network_policy, state.owned(NETWORK_POLICY))
 
 
 def declared_network(state: CinderState) -> RuleResult:
-    held = held_network(state)
+    held = omitted_network_policy(state)
     return Waiting(CHANGE_HELD_BACK, held.message, after=HEALTHY_FOR) if held else NOT_APPLICABLE
 
 
@@ -90,7 +91,7 @@ def network(state: CinderState) -> RuleResult:
         state.cinder, state.backends, state.backup_target, baseline.brokers if baseline else (), held
     ):
         return Plan("NetworkPolicy", (Ensure(NETWORK_POLICY, desired),))
-    live = None if held_network(state) else state.owned(NETWORK_POLICY)
+    live = None if omitted_network_policy(state) else state.owned(NETWORK_POLICY)
     return (live and state.once("NetworkPolicy", Remove(NETWORK_POLICY, live))) or Satisfied("NetworkPolicyNotRequired")
 
 
@@ -108,7 +109,7 @@ def _register_again(state: CinderState) -> Plan | Waiting | None:
     That happens at most once a minute, because the probe may predate the Job, or the Job may not be the repair.
     """
     fault = next((check for check in state.probed if check.reason == CATALOG_ENTRY_MISSING), None)
-    job = state.owned(JOB, manifests.BOOTSTRAP)
+    job = state.owned(JOB, control_plane.BOOTSTRAP)
     if fault is None or job is None:
         return None
 
@@ -140,10 +141,10 @@ def schema(state: CinderState) -> RuleResult:
     if fault := release_fault(state):
         return fault
     if state.candidate and not state.candidate.fallback:
-        return migration_blocker(state) or trial.next_step(state, state.candidate)
+        return migration_blocker(state) or image_trial.next_step(state, state.candidate)
 
     reasons = ("ExpandInProgress", "ExpandFailed") if state.upgrading else ("DBSyncInProgress", "DBSyncFailed")
-    job = manifests.db_sync(state.cinder, state.baseline)
+    job = control_plane.db_sync(state.cinder, state.baseline)
     step = state.job_step("Database", job, JobReasons(*reasons, _POLL))
     if isinstance(step, Plan):
         return migration_blocker(state) or step
@@ -170,7 +171,7 @@ def _serves_no_database(state: CinderState) -> bool:
 
 
 def scheduler(state: CinderState) -> RuleResult:
-    if plan := state.once("Scheduler", Ensure(DEPLOYMENT, manifests.scheduler(state.cinder, state.baseline))):
+    if plan := state.once("Scheduler", Ensure(DEPLOYMENT, control_plane.scheduler(state.cinder, state.baseline))):
         return plan
     expected = f"pods become ready once they are logged in to the broker at {', '.join(state.baseline.brokers)}"
     return _rollout(state, SCHEDULER, "WaitingForScheduler", expected) or Satisfied("SchedulerReady")
@@ -228,12 +229,12 @@ def api(state: CinderState) -> RuleResult:
     elif waits_for := _rollout_waits_for(state, API):
         return Waiting("WaitingForDeployment", f"the change is rolled out to {waits_for} first", after=_POLL)
     cinder = state.cinder
-    deployment = manifests.api(state.cinder, state.baseline)
+    deployment = control_plane.api(state.cinder, state.baseline)
     rollout = (
         autoscaled(deployment, state.owned(DEPLOYMENT)) if is_autoscaled(state) else [Ensure(DEPLOYMENT, deployment)]
     )
     service = Ensure(SERVICE, workloads.service(cinder.instance))
-    plan = state.once("APIDeployment", service, *rollout, Ensure(PDB, manifests.disruption_budget(cinder)))
+    plan = state.once("APIDeployment", service, *rollout, Ensure(PDB, control_plane.disruption_budget(cinder)))
     return plan or _rollout(state, API, "WaitingForDeployment") or Satisfied("DeploymentReady")
 
 
@@ -244,7 +245,7 @@ def data_migrated(state: CinderState) -> RuleResult:
     if waits_for := _outdated(state, None):
         return Waiting("UpgradeRollingUpdate", _upgrade_progress(state, f"replacing {waits_for}"), after=_POLL)
 
-    job = manifests.db_migrate(state.cinder, state.baseline)
+    job = control_plane.db_migrate(state.cinder, state.baseline)
     step = state.job_step("Database", job, JobReasons("MigrateInProgress", "MigrateFailed", _POLL))
     if isinstance(step, Plan):
         return feature_problem(state, "DatabaseCluster") or step
@@ -256,7 +257,7 @@ def _remove_abandoned_migration(state: CinderState) -> Plan | None:
 
     The next attempt at that upgrade would take the Job for its own, and skip its phases.
     """
-    job = state.owned(JOB, manifests.DB_MIGRATE)
+    job = state.owned(JOB, control_plane.DB_MIGRATE)
     if job is None or is_terminating(job) or state.cinder.status.target_release in (None, state.installed):
         return None
     return Plan("Database", (Remove(JOB, job),))
@@ -279,7 +280,7 @@ def _restart(state: CinderState) -> Waiting | None:
 
 
 def _upgrade_progress(state: CinderState, message: str) -> str:
-    if paused := gate.pause(state):
+    if paused := upgrade_pause.paused_upgrade(state):
         return paused.message
 
     for component in (SCHEDULER, API):
@@ -298,7 +299,7 @@ def healthy(state: CinderState) -> RuleResult:
 
 
 def purge(state: CinderState) -> RuleResult:
-    if plan := state.once("DBPurge", Ensure(CRON_JOB, manifests.db_purge(state.cinder, state.baseline))):
+    if plan := state.once("DBPurge", Ensure(CRON_JOB, control_plane.db_purge(state.cinder, state.baseline))):
         return plan
     if state.cinder.spec.db_purge.suspend:
         return Satisfied("DBPurgeSuspended")
@@ -348,7 +349,7 @@ def _while_paused(state: CinderState, component: str) -> CinderState | None:
     A pause holds back only the image, because another edit may remove access.
     """
     running = baseline_of(_deployment(state, component))
-    if running is None or not gate.pause(state):
+    if running is None or not upgrade_pause.paused_upgrade(state):
         return None
 
     is_behind_pause = not _outdated(state, VOLUME) and _outdated(state, component)
@@ -378,7 +379,7 @@ def _outdated(state: CinderState, before: str | None) -> str:
 
     Volume and backup services need to work only if they did before the image changed.
     """
-    awaited = gate.awaited(state)
+    awaited = upgrade_pause.awaited(state)
 
     def is_settled(live: JsonObject | None) -> bool:
         return replaced(live) and text_at(live, "metadata", "name") not in awaited
@@ -427,7 +428,7 @@ GROUPS: Final[Groups[CinderState, Plan]] = (
         Rule("DatabaseReady", adoption.checked),
     ),
     (
-        Rule("DatabaseReady", trial.retried, blocking=False),
+        Rule("DatabaseReady", image_trial.retried, blocking=False),
         Rule("DatabaseReady", schema),
         Rule("BootstrapReady", registered, blocking=False),
     ),

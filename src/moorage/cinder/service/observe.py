@@ -7,21 +7,19 @@ from typing import Final
 from moorage.cinder import ceph, indices, metrics
 from moorage.cinder.backend.manifests import mounted_secret
 from moorage.cinder.scripts.monitors.stored_data import BACKUPS
-from moorage.cinder.service.backends.attached import AttachedBackend
-from moorage.cinder.service.backends.storage_access import MountedFiles, storage_access
-from moorage.cinder.service.backup.change import TargetInEffect, access_to, target_in_effect
-from moorage.cinder.service.backup.render import BackupFiles, backup_files, backup_secret
-from moorage.cinder.service.backup.status import backup_job_names
-from moorage.cinder.service.backup.target import BackupTarget, backup_target
 from moorage.cinder.service.connections import queues
-from moorage.cinder.service.connections import trials as connections
 from moorage.cinder.service.connections.credentials import Secrets, secret_names
 from moorage.cinder.service.health.api_probe import api_health, probe_api
-from moorage.cinder.service.health.findings import CinderFindings, cinder_findings
-from moorage.cinder.service.pods import manifests
+from moorage.cinder.service.in_effect.backup_target import TargetInEffect, access_to, target_in_effect
+from moorage.cinder.service.in_effect.image import TRIAL, Candidate, candidate_of
+from moorage.cinder.service.manifests.backup import BackupFiles, backup_files, backup_secret
 from moorage.cinder.service.render import render_shared
+from moorage.cinder.service.rules.backup import backup_job_names
 from moorage.cinder.service.state import CinderState
-from moorage.cinder.service.upgrade.candidate import TRIAL, Candidate, candidate_of
+from moorage.cinder.service.storage.access import MountedFiles, storage_access
+from moorage.cinder.service.storage.attached import AttachedBackend
+from moorage.cinder.service.storage.backup_target import BackupTarget, backup_target
+from moorage.cinder.service.storage.findings import CinderFindings, cinder_findings
 from moorage.cinder.types.backend import KIND as BACKEND
 from moorage.cinder.types.backup_backend import KIND as BACKUP_BACKEND
 from moorage.cinder.types.service import KIND, Cinder, parse_cinder
@@ -41,7 +39,7 @@ from moorage.cinder.workload.names import (
 from moorage.cinder.workload.pods import TRANSPORT_SECRET
 from moorage.core import conditions
 from moorage.core.digest import json_digest
-from moorage.core.edits import is_forced
+from moorage.core.holds import unless_forced, untested
 from moorage.core.meta import JsonObject, Key, controlled_by, is_terminating, status_of, text_at
 from moorage.core.secret_data import secret_data
 from moorage.kube.errors import Forbidden
@@ -63,15 +61,27 @@ from moorage.runtime.context import ReconcileContext
 from moorage.runtime.failures.pod_failures import SERVING, job_name
 from moorage.runtime.projection import rolled_out
 
+from .in_effect import connections
+from .manifests import control_plane
+
 PURGE_JOBS: Final = "cinder/purge-jobs"
 """Jobs by the UID of their CronJob."""
 _TRIALS: Final = tuple(f"-{trial_suffix(name)}" for name in connections.NAMES)
 _SERVED: Final = tuple(f"-{in_effect_suffix(name)}" for name in connections.NAMES)
 _CHILDREN: Final = (
     (SECRET, (f"-{CONNECTION_SECRET}", f"-{DB_CHECK}", f"-{MIGRATION}", *_SERVED, *_TRIALS)),
-    (JOB, (f"-{DB_CHECK}", f"-{manifests.DB_SYNC}", f"-{manifests.DB_MIGRATE}", f"-{manifests.BOOTSTRAP}", *_TRIALS)),
+    (
+        JOB,
+        (
+            f"-{DB_CHECK}",
+            f"-{control_plane.DB_SYNC}",
+            f"-{control_plane.DB_MIGRATE}",
+            f"-{control_plane.BOOTSTRAP}",
+            *_TRIALS,
+        ),
+    ),
     (JOB, (f"-{TRIAL}",)),
-    (CRON_JOB, (f"-{manifests.DB_PURGE}",)),
+    (CRON_JOB, (f"-{control_plane.DB_PURGE}",)),
     (DEPLOYMENT, ("", f"-{SCHEDULER}", f"-{BACKUP}")),
     (NETWORK_POLICY, ("",)),
 )
@@ -155,7 +165,7 @@ async def observe(host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Ke
         trials=trials,
         now=ctx.now(),
         rendered=render_shared(
-            in_effect, trials, secrets, _policy(ctx, cinder), release, _config_in_effect(ctx, key, live)
+            in_effect, trials.credentials(), secrets, _policy(ctx, cinder), release, _config_in_effect(ctx, key, live)
         ),
         mounted=mounted,
         installed=installed,
@@ -171,7 +181,7 @@ async def observe(host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Ke
         unavailable=external.unavailable,
         volume_deployments=volume_deployments,
         orphans=tuple(_orphans(ctx, cinder, backends)),
-        last_purge=_last_purge(ctx, live.get((CRON_JOB.kind, f"{key.name}-{manifests.DB_PURGE}"))),
+        last_purge=_last_purge(ctx, live.get((CRON_JOB.kind, f"{key.name}-{control_plane.DB_PURGE}"))),
     )
     _measure(state)
 
@@ -205,7 +215,7 @@ def _candidate(
     return candidate_of(
         cinder,
         [item for item in deployments if controlled_by(item, meta.uid)],
-        sync=own_jobs.get(f"{meta.name}-{manifests.DB_SYNC}"),
+        sync=own_jobs.get(f"{meta.name}-{control_plane.DB_SYNC}"),
         trial=own_jobs.get(f"{meta.name}-{TRIAL}"),
     )
 
@@ -250,7 +260,7 @@ def _with_target_in_effect(
 def _with_backup_removal(state: CinderState, deployment: JsonObject, held: BackupFiles) -> CinderState:
     """Serve the removed target like a declared one, unless its removal is forced."""
     revision = empty_check.revision_of(deployment["metadata"]["uid"])
-    if is_forced(state.cinder.metadata.annotations, revision):
+    if not unless_forced(untested(revision), state.cinder.metadata.annotations):
         return state
 
     removal = empty_check.Removal(
@@ -286,10 +296,9 @@ def _with_backup_change(
         status=state.cinder.status.backup_target or state.cinder.status,
         key_version=key_version,
     )
-    if not change.needs_test(state.backup_pod) or is_forced(resource.metadata.annotations, change.revision):
-        return state
-
-    return replace(state, backup_change=change, held_backup=held)
+    if change.needs_test(state.backup_pod) and unless_forced(untested(change.revision), resource.metadata.annotations):
+        return replace(state, backup_change=change, held_backup=held)
+    return state
 
 
 def _mounted_files(ctx: ReconcileContext, cinder: Cinder, backends: Iterable[AttachedBackend]) -> MountedFiles:
@@ -325,12 +334,12 @@ def _installed_release(cinder: Cinder, live: Mapping[tuple[str, str], JsonObject
 
     A release is installed as soon as its last Job is complete, even if the status does not say so yet.
     """
-    job = live.get((JOB.kind, f"{cinder.metadata.name}-{manifests.DB_MIGRATE}"))
+    job = live.get((JOB.kind, f"{cinder.metadata.name}-{control_plane.DB_MIGRATE}"))
     if (
         job is not None
         and controlled_by(job, cinder.metadata.uid)
         and jobs.job_state(job) == "complete"
-        and jobs.input_hash(job) == json_digest(manifests.migration_inputs(cinder))
+        and jobs.input_hash(job) == json_digest(control_plane.migration_inputs(cinder))
         and cinder.status.target_release == cinder.spec.open_stack_release
     ):
         return cinder.spec.open_stack_release
@@ -385,7 +394,7 @@ async def _with_pods(ctx: ReconcileContext, state: CinderState, secrets: Secrets
 def _measure(state: CinderState) -> None:
     key = state.cinder.key
     metrics.set_gauge(metrics.DB_PURGE_FAILED, key, jobs.job_state(state.last_purge) == "failed")
-    job = state.owned(JOB, manifests.DB_SYNC)
+    job = state.owned(JOB, control_plane.DB_SYNC)
     before = conditions.find(state.stored, "DatabaseReady")
     if job is None or before is None or before.reason not in ("DBSyncInProgress", "ExpandInProgress"):
         return

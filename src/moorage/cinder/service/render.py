@@ -6,9 +6,8 @@ from dataclasses import dataclass, field
 from moorage.cinder.scripts.patches import type_guards
 from moorage.cinder.service.config import delegation, policy_defaults
 from moorage.cinder.service.config.conf import config_files, policy_rules
-from moorage.cinder.service.connections.credentials import POLL, Credentials, Secrets
-from moorage.cinder.service.connections.trials import BROKER, Trials
-from moorage.cinder.service.holds.edits import kept_lines, recorded_lines
+from moorage.cinder.service.config.kept_lines import kept_lines, recorded_lines
+from moorage.cinder.service.connections.credentials import BROKER, POLL, Credentials, Secrets
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.scripts import scripts_bundle
@@ -62,7 +61,7 @@ class Unrendered:
 
 def render_shared(
     cinder: Cinder,
-    trials: Trials,
+    credentials: Credentials | Unusable,
     secrets: Secrets,
     policy: JsonObject | None,
     release: str,
@@ -71,7 +70,6 @@ def render_shared(
     """Render the shared objects. `release` is installed, and `running` has its configuration files."""
     spec = cinder.spec
     name = cinder.metadata.name
-    credentials = trials.credentials()
     if isinstance(credentials, Unusable):
         return Unrendered(Waiting(credentials.reason, credentials.message, after=POLL), (credentials.field,))
 

@@ -5,19 +5,18 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from moorage.cinder.service.backends.combinations import backup_export_warnings, migration_warnings
-from moorage.cinder.service.backends.decide import MAX_LISTED
-from moorage.cinder.service.backup.render import BackupFiles
-from moorage.cinder.service.backup.status import backup_check, held_backup_change
 from moorage.cinder.service.config import policy_defaults
 from moorage.cinder.service.config.conf import overridden
-from moorage.cinder.service.connections.decide import database_tested
 from moorage.cinder.service.decide import GROUPS
-from moorage.cinder.service.health import verdict
-from moorage.cinder.service.holds.held import held_change
+from moorage.cinder.service.holds.backup_checks import held_backup_change
+from moorage.cinder.service.holds.checks import held_change
+from moorage.cinder.service.manifests.backup import BackupFiles
 from moorage.cinder.service.render import SharedObjects
+from moorage.cinder.service.rules.backends import MAX_LISTED
+from moorage.cinder.service.rules.backup import backup_check
+from moorage.cinder.service.rules.connections import database_tested
 from moorage.cinder.service.state import CinderState
-from moorage.cinder.service.upgrade import gate, trial
+from moorage.cinder.service.validation.combinations import backup_export_warnings, migration_warnings
 from moorage.cinder.types.service import MAX_VOLUME_SERVICES
 from moorage.cinder.workload.diagnosis import DIAGNOSES
 from moorage.cinder.workload.findings import summarize
@@ -38,6 +37,8 @@ from moorage.openstack.trial.decide import REASONS as TRIAL_REASONS
 from moorage.runtime.clusters.placement import ABANDONED, UNAVAILABLE
 from moorage.runtime.pipeline import ready_condition, rule_conditions
 from moorage.runtime.spec import Event, Report
+
+from .rules import image_trial, upgrade_pause, verdict
 
 _REFUSED: Final = ("ForeignObject", "WriteRefused")
 _RELEASE_FAULTS: Final = (
@@ -60,7 +61,7 @@ REASONS: Final = {
     "NetworkPolicyReady": ("NetworkPolicyReady", "NetworkPolicyNotRequired", CHANGE_HELD_BACK, *_REFUSED),
     "DatabaseReady": (
         "DatabaseSynced", "DBSyncInProgress", "DBSyncFailed", EXISTING_DATABASE, *_PHASES, *_RELEASE_FAULTS,
-        *_REFUSED, *features.DATABASE_REASONS, *TRIAL_REASONS, trial.TESTING,
+        *_REFUSED, *features.DATABASE_REASONS, *TRIAL_REASONS, image_trial.TESTING,
     ),
     "BootstrapReady": (
         "BootstrapComplete", "BootstrapNotRequired", "BootstrapInProgress", "BootstrapFailed", "CatalogEntryMissing",
@@ -118,7 +119,8 @@ def report(state: CinderState, _outcome: Outcome) -> Report:
     reported = (*parts, _extra_config(state), ready_condition(parts, REQUIRED, tuple(OPTIONAL)))
     status = _status(state, _schema_condition(state, found.get("DatabaseReady")))
     events = (*_condition_events(state, reported), *_events(state, status))
-    return Report(reported, status, events, (*verdict.checks(state), *_own_backup(state)), held_change(state, found))
+    held = held_change(replace(state, database_ready=found.get("DatabaseReady")))
+    return Report(reported, status, events, (*verdict.checks(state), *_own_backup(state)), held)
 
 
 def _schema_condition(state: CinderState, database: Condition | None) -> Condition | None:
@@ -162,7 +164,7 @@ def _status(state: CinderState, database: Condition | None) -> JsonObject:
         "backends": sum(not backend.deleting for backend in state.backends),
         "volumeServices": sorted(services[:MAX_VOLUME_SERVICES], key=lambda service: service["backend"]) or None,
         "backupTarget": _backup_target(state),
-        "upgradeRequires": gate.required_services(state) or None,
+        "upgradeRequires": upgrade_pause.required_services(state) or None,
         **_release_status(state, database),
     }
 

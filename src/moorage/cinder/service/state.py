@@ -5,14 +5,14 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Literal
 
-from moorage.cinder.service.backends.attached import AttachedBackend
-from moorage.cinder.service.backends.storage_access import MountedFiles, StorageAccess
-from moorage.cinder.service.backup.render import BackupFiles, backup_secret
-from moorage.cinder.service.backup.target import BackupTarget
-from moorage.cinder.service.connections.trials import Trials
-from moorage.cinder.service.health.findings import CinderFindings
+from moorage.cinder.service.in_effect.connections import Trials
+from moorage.cinder.service.in_effect.image import Candidate, images_in_effect
+from moorage.cinder.service.manifests.backup import BackupFiles, backup_secret
 from moorage.cinder.service.render import SharedObjects, Unrendered
-from moorage.cinder.service.upgrade.candidate import Candidate, images_in_effect
+from moorage.cinder.service.storage.access import MountedFiles, StorageAccess
+from moorage.cinder.service.storage.attached import AttachedBackend
+from moorage.cinder.service.storage.backup_target import BackupTarget
+from moorage.cinder.service.storage.findings import CinderFindings
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.diagnosis import PodReport
@@ -74,6 +74,7 @@ class CinderState:
         last_purge: the newest finished purge Job.
         pod_failures: messages by Job name or component.
         database_findings: what starting on the declared database would change, as its check reported.
+        database_ready: the new DatabaseReady condition, once the report has evaluated the rules.
         probed: the latest results of the API's probes.
         done: the steps already applied in this reconcile.
         namespace_terminating: the namespace is terminating, so nothing can be created.
@@ -104,6 +105,7 @@ class CinderState:
     pod_failures: Mapping[str, str] = field(default_factory=dict)
     trial_results: Mapping[str, Results] = field(default_factory=dict)
     database_findings: Findings | None = None
+    database_ready: Condition | None = None
     health: Check | None = None
     probed: tuple[Check, ...] = ()
     audit: CinderFindings = field(default_factory=CinderFindings)

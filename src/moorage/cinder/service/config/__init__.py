@@ -1,1 +1,1 @@
-"""Render and check Cinder's configuration files."""
+"""Render Cinder's configuration files."""

@@ -1,1 +1,1 @@
-"""Connect to the database, the broker and Keystone, and test changes of them."""
+"""The credentials, broker URL and queue type with which Cinder connects."""

@@ -16,6 +16,8 @@ from moorage.openstack.database.tls import tls_files
 Secrets = Mapping[str, JsonObject | None]
 """Secrets of the Cinder's namespace by name."""
 POLL = 15
+BROKER = "broker"
+"""The name of the broker's connection."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,1 +1,1 @@
-"""Check whether the running Cinder works."""
+"""Probe the running Cinder."""

@@ -11,7 +11,8 @@ from urllib.parse import urlsplit
 from moorage.cinder import metrics
 from moorage.cinder.service.config.conf import AUTHTOKEN
 from moorage.cinder.service.connections.credentials import password_digest
-from moorage.cinder.service.health.verdict import (
+from moorage.cinder.service.manifests.control_plane import BOOTSTRAP, DEFAULT_REGION
+from moorage.cinder.service.rules.verdict import (
     API_REQUEST,
     CATALOG_ENTRY_MISSING,
     LOGIN_REFUSED,
@@ -21,7 +22,6 @@ from moorage.cinder.service.health.verdict import (
     logs_command,
     reached_targets,
 )
-from moorage.cinder.service.pods.manifests import BOOTSTRAP, DEFAULT_REGION
 from moorage.cinder.service.state import CinderState
 from moorage.cinder.types.service import KIND, PROFILE, Cinder
 from moorage.cinder.workload.availability import STARTING, has_ready_pod, is_rolling_out

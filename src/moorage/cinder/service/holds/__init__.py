@@ -1,1 +1,1 @@
-"""Hold back the edits of a Cinder that would harm its users."""
+"""The ordered checks that hold back an edit of a Cinder or of its backup target."""

@@ -1,1 +1,0 @@
-"""Take over an existing database."""

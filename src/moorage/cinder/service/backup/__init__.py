@@ -1,1 +1,0 @@
-"""The backup service and its target."""

@@ -1,0 +1,1 @@
+"""Build a Cinder's workloads, Jobs and NetworkPolicy."""

@@ -1,1 +1,0 @@
-"""Build the manifests of a Cinder's workloads, Jobs and network policy."""

@@ -1,0 +1,1 @@
+"""Pure functions of a Cinder's state, one file for each topic."""

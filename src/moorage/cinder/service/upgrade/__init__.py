@@ -1,1 +1,0 @@
-"""Image changes: test the new image, replace the services in order, and allow the way back."""

@@ -1,0 +1,1 @@
+"""The rules and warnings of admission."""
