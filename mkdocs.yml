@@ -41,12 +41,10 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - guides/backup.md
       - guides/cinder.md
       - guides/teams.md
-      - guides/kubernetes.md
-      - guides/existing-cloud.md
-      - guides/kolla-ansible.md
-      - delegation/quick-start.md
   - supported.md
   - Existing clouds:
+      - guides/existing-cloud.md
+      - guides/kolla-ansible.md
       - guides/audit.md
       - guides/existing-federation.md
       - guides/existing-cloud-automation.md
@@ -82,6 +80,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - guides/pocketid-adopt.md
       - guides/pocketid-keystone.md
   - Service delegation:
+      - delegation/quick-start.md
       - Deploy:
           - delegation/deployment.md
           - delegation/helm.md
@@ -107,6 +106,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - delegation/breach.md
   - Operate:
       - guides/everyday-commands.md
+      - guides/kubernetes.md
       - guides/demo.md
       - guides/operations.md
       - guides/backup-kubernetes.md
@@ -160,12 +160,13 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/cinder-backups.md
           - reference/cinder-patches.md
           - reference/cinder-status.md
-          - reference/cinder-reasons.md
+          - reference/cinder-audit.md
           - reference/pocketid.md
           - reference/existing-cloud.md
           - reference/existing-federation.md
           - reference/import.md
           - reference/audit.md
+          - reference/plan.md
           - reference/state.md
           - reference/review.md
           - reference/offboard.md
@@ -186,7 +187,6 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/delegation-endpoints.md
       - Operations:
           - reference/health.md
-          - reference/keystone-checks.md
           - reference/provider-probes.md
           - reference/metrics.md
           - reference/alerts.md

@@ -1,4 +1,4 @@
-"""Generate the two tables of findings in the audits' reference page."""
+"""Generate the table of findings in the reference page of each audit."""
 
 import re
 
@@ -6,13 +6,13 @@ from moorage.cinder.audit import findings as cinder
 from moorage.keystone.audit import findings as keystone
 from moorage.openstack.audit.findings import Kinds
 
-PAGE = "docs/reference/audit.md"
+PAGES = {"docs/reference/audit.md": keystone.KINDS, "docs/reference/cinder-audit.md": cinder.KINDS}
 _HEADER = "| ID | Severity | Meaning |\n|---|---|---|\n"
 
 
-def with_tables(page: str) -> str:
-    before, between, after = re.split(re.escape(_HEADER) + r"(?:\|.*\n)*", page)
-    return before + _table(keystone.KINDS) + between + _table(cinder.KINDS) + after
+def with_table(page: str, kinds: Kinds) -> str:
+    before, after = re.split(re.escape(_HEADER) + r"(?:\|.*\n)*", page)
+    return before + _table(kinds) + after
 
 
 def _table(kinds: Kinds) -> str:

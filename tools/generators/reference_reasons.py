@@ -29,7 +29,7 @@ A *reason* is the single word, such as `GroupNotFound`, with which Moorage says 
 
 Search this page for your reason. It has those of conditions, events, health checks and held changes. If a reason
 appears more than once, choose the section for your resource. A linked heading leads to the context. Other pages list
-the [findings of an audit](audit.md), the [conflicts of an export](export.md#conflicts) and the
+the findings of [Keystone's](audit.md) and [Cinder's](cinder-audit.md) audits, the [conflicts of an export](export.md#conflicts) and the
 [results of `explain-login`](failed-logins.md#explain-login).
 """
 _OF_COMMANDS = ("docs/reference/export.md", "docs/reference/failed-logins.md")

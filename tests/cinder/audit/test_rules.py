@@ -140,7 +140,7 @@ def test_closed_type_or_backend_is_a_cause_but_no_fault(volume_type):
 
 
 def test_the_reference_lists_every_finding_and_repair():
-    page = (Path(__file__).parents[3] / "docs/reference/audit.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/reference/cinder-audit.md").read_text()
 
     assert [id for id, kind in KINDS.items() if f"| `{id}` | {kind.severity} |" not in page] == []
     assert [action for action in Action if f"`{action}`" not in page] == []

@@ -78,7 +78,7 @@ class Kind(NamedTuple):
     id: str
     severity: str
     meaning: str
-    """Markdown, for the table in docs/reference/audit.md."""
+    """Markdown, for the table in the audit's reference page."""
     fix: str
     """The advice for findings without a repair of their own."""
 

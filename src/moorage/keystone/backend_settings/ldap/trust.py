@@ -1,6 +1,6 @@
 """Determine a directory's TLS trust settings.
 
-libldap builds one TLS context per process, at the first handshake, so one directory affects all others (ADR 0004).
+libldap builds one TLS context per process, at the first handshake, so one directory affects all others.
 """
 
 from collections.abc import Mapping
