@@ -1,5 +1,7 @@
 """Credentials, configuration changes and upgrades of a Cinder."""
 
+import json
+
 import pytest
 from tests.cinder.harness import BACKEND, CINDER, KEY, Harness, copies, deployed
 from tests.crashpoints import every_crash_point
@@ -8,11 +10,13 @@ from tests.keystone.service.harness import finished_job_status
 
 from moorage.cinder.types.service import PROFILE
 from moorage.cinder.workload.baseline import baseline_of
+from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.meta import owner_reference, ref_of
 from moorage.core.secret_data import secret_data
 from moorage.openstack import releases
+from moorage.openstack.adoption.job import NEEDS_CONSENT
 from moorage.openstack.external.kinds import MEMCACHED, RABBITMQ
-from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, SECRET
+from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, POD, SECRET
 
 pytestmark = pytest.mark.slow
 
@@ -63,6 +67,27 @@ async def test_another_database_is_checked_before_any_pod_can_reach_it(harness):
     await harness.drive()
     assert b"other.test" in await connection()
     assert (await harness.condition(CINDER, "cinder", "Ready"))[0] == "True"
+
+
+async def test_forced_database_move_keeps_its_revision_until_the_check_passes(harness):
+    harness.held.add("cinder-db-check")
+    await harness.edit(CINDER, "cinder", database={"host": "other.test"})
+    await harness.drive()
+
+    report = json.dumps({"consent": "accept-1", "changes": ["outdated records"], "forceable": True})
+    ended = {"terminated": {"exitCode": NEEDS_CONSENT, "message": report}}
+    container = {"name": "check", "image": "x", "imageID": "", "ready": False, "restartCount": 0, "state": ended}
+    job = await harness.get(JOB, "cinder-db-check")
+    await harness.add_pod("check", job, {"phase": "Failed", "containerStatuses": [container]})
+    await harness.drive()
+
+    await harness.client.delete(POD, harness.key("check"))  # as when the Job is retried
+    force = {"metadata": {"annotations": {FORCE_ROLLOUT: "accept-1"}}}
+    await harness.client.patch(CINDER, harness.key("cinder"), force)
+    await harness.drive()
+
+    held = held_change_of(await harness.get(CINDER, "cinder"))
+    assert (held.cause, held.revision) == ("ExistingDatabase", "accept-1")
 
 
 async def test_a_new_password_reaches_other_services_only_after_the_scheduler_runs_it(harness):
