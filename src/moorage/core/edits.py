@@ -26,6 +26,7 @@ class HeldChange(NamedTuple):
         rejects: identifies the settings that failed a test. Unlike a revision, it ignores edits of other fields.
         objections: the separate causes, if there are several.
         also_forced_by: other revisions that force it too, because the annotation has room for only one decision.
+        needs_job: a force only reaches a Job, so the objection stays in the status until that Job has passed.
     """
 
     cause: str
@@ -36,6 +37,7 @@ class HeldChange(NamedTuple):
     rejects: str = ""
     objections: tuple[HeldChange, ...] = ()
     also_forced_by: tuple[str, ...] = ()
+    needs_job: bool = False
 
     @property
     def each(self) -> tuple[HeldChange, ...]:

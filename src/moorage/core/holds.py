@@ -21,8 +21,8 @@ def unless_forced(objection: HeldChange | None, annotations: Annotations) -> Hel
 
     An objection of several parts is forced only if each part is.
     """
-    if objection is None:
-        return None
+    if objection is None or objection.needs_job:
+        return objection
 
     forced = set(requested_force(annotations).split(REVISION_SEPARATOR)) - {""}
 

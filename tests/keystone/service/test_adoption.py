@@ -9,7 +9,7 @@ from tests.e2e.cloud import Cloud, condition
 from tests.keystone.service import given
 from tests.keystone.service.harness import api_server, keystone_harness
 
-from moorage.core.edits import held_change_of
+from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.meta import Key, owner_reference, ref_of
 from moorage.core.secret_data import secret_data
 from moorage.keystone.service import admission
@@ -127,6 +127,22 @@ async def test_held_move_keeps_its_revision_while_the_check_is_retried(env, forc
     await env.drive()
 
     assert held_change_of(await env.keystone()).revision == revision
+
+
+@pytest.mark.slow
+async def test_forced_move_keeps_its_revision_until_the_check_passes(env):
+    await env.drive()
+    env.running = (CHECK,)
+    await edit(env, database={"host": "second.test"})
+    await report_changes(env, "a change", forceable=True)
+    await env.client.delete(JOB, Key(env.namespace, CHECK), propagation="Background")
+    await Cloud(env.client, env.namespace).gone(POD, "check", limit=30)
+    await env.drive()
+
+    await env.client.patch(KIND.resource, env.key, {"metadata": {"annotations": {FORCE_ROLLOUT: "accept-1"}}})
+    await env.drive()
+
+    assert held_change_of(await env.keystone()).revision == "accept-1"
 
 
 async def test_deleting_the_connection_secret_does_not_skip_the_check(env):

@@ -4,6 +4,7 @@ Conditions whose rules were not reached keep their stored value.
 """
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Final
 
 from moorage.core.conditions import Condition, false, find, true
@@ -118,7 +119,7 @@ def report(state: KeystoneState, outcome: Outcome) -> Report:
         status=_status(state),
         events=tuple(_events(state, reported)),
         checks=state.checks,
-        held=held_change(state, found),
+        held=held_change(replace(state, reported=reported)),
     )
 
 

@@ -32,6 +32,7 @@ class KeystoneState:
     """The inputs, desired state, live children and progress of one reconcile.
 
     Args:
+        reported: the conditions that this reconcile reports. They are set last, for the checks in `holds`.
         live: objects that have a child's name, owned or not, by (kind, name).
         done: the steps already applied in this reconcile.
         refusal: a refused write, which ends the reconcile.
@@ -48,6 +49,7 @@ class KeystoneState:
     desired: DesiredState
     now: datetime
     stored: tuple[Condition, ...] = ()
+    reported: tuple[Condition, ...] = ()
     live: Mapping[tuple[str, str], JsonObject] = field(default_factory=dict, repr=False)
     done: frozenset[Step] = frozenset()
     health: Check | None = None

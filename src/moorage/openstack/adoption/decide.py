@@ -113,7 +113,7 @@ def objection(findings: Findings | None, held: HeldChangeStatus | None, message:
     """Describe the missing consent. Like its message, the revision stands while the Job is retried."""
     stored = next((item.revision for item in held.each if item.cause == REASON), None) if held else None
     revision = findings.revision if findings else stored
-    return HeldChange(REASON, revision or "", message, ("spec.database",))
+    return HeldChange(REASON, revision or "", message, ("spec.database",), needs_job=True)
 
 
 def _url_of(secret: JsonObject) -> str:

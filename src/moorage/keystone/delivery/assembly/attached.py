@@ -1,6 +1,6 @@
-"""The backends attached to a Keystone, and which of them loses a conflict.
+"""The backends attached to a Keystone or ExternalKeystone, and which of them loses a conflict.
 
-An active backend takes priority over a new one, and otherwise the older one wins. See `backend.precedence`.
+An active backend takes priority over a new one, and otherwise the older one wins. See `compare.precedence`.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""Combine the LDAP backends of a Keystone into one set of domain files.
+"""Combine the LDAP backends of a Keystone or ExternalKeystone into one set of domain files.
 
 An invalid backend never affects the others, and the input order does not matter.
 """

@@ -1,4 +1,4 @@
-"""Combine the federated backends of a Keystone into one sidecar configuration.
+"""Combine the federated backends of a Keystone or ExternalKeystone into one configuration of Apache.
 
 An invalid backend never affects the others, and the input order does not matter.
 """

@@ -4,7 +4,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from moorage.core.edits import HeldChange, held_edits, is_forced, revision_of
+from moorage.core.edits import HeldChange, held_edits
+from moorage.core.holds import unless_forced
 from moorage.core.meta import JsonObject
 from moorage.keystone.delivery.apache.options import CALLBACK_FILE, CALLBACK_PAGE, FederationConfig, trusted_dashboard
 from moorage.keystone.types.service import KIND, PROFILE, Keystone
@@ -46,6 +47,14 @@ AUTHORIZATION_TTL: Final = 720
 
 With Keystone's default of 0, application credentials get no roles.
 """
+
+
+class NewIDs(ConfigFault):
+    """The declared options would give users or groups new IDs."""
+
+
+class LostLines(ConfigFault):
+    """The configuration is rendered, but with lines that the spec has lost."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -126,10 +135,10 @@ def _check_options(keystone: Keystone, running: Sections) -> None:
     declared = declared_options(keystone)
     if why := unreadable_message(option_types(keystone), declared, running):
         raise ConfigFault(why, HeldChange("ConfigError", "", why, ("spec.extraConfig",)))
+
     edits = identity_edits(running, declared) if running else []
-    if edits and not is_forced(keystone.metadata.annotations, revision_of(edits)):
-        held = held_edits("Keystone", edits)
-        raise ConfigFault(held.message, held)
+    if edits and (held := unless_forced(held_edits("Keystone", edits), keystone.metadata.annotations)):
+        raise NewIDs(held.message, held)
 
 
 def declared_options(keystone: Keystone) -> Sections:

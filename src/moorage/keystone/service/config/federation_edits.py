@@ -1,11 +1,12 @@
-"""Find the fields of `spec.federation` that an edit has lost. `lost_federation` keeps their values."""
+"""Find the fields of `spec.federation` that an edit has lost. Admission and the reconcile both use them."""
 
 from collections.abc import Iterator
 from typing import Final
 
 from pydantic import ValidationError
 
-from moorage.core.edits import FORCE_ROLLOUT, Edit, is_forced, revision_of
+from moorage.core.edits import FORCE_ROLLOUT, Edit, HeldChange, revision_of
+from moorage.core.holds import unless_forced
 from moorage.core.meta import JsonObject, value_at
 from moorage.keystone.delivery.apache.options import trusted_dashboard
 from moorage.keystone.service.config.conf import declared_options
@@ -26,7 +27,8 @@ def lost_federation_warnings(keystone: Keystone, old: JsonObject | None) -> Iter
     for edit in lost_edits(keystone, image, tuple(map(trusted_dashboard, before.trusted_dashboards or ()))):
         force = f"until forced with the annotation {FORCE_ROLLOUT}={revision_of([edit])}"
         outcome = f"While an OIDC or SAML backend is in use, the change is held back {force}"
-        yield f"{edit}. {'The change is forced' if is_edit_forced(keystone, edit) else outcome}"
+        is_held = unless_forced(objection_to(edit), keystone.metadata.annotations)
+        yield f"{edit}. {outcome if is_held else 'The change is forced'}"
 
 
 def lost_edits(keystone: Keystone, image: str, dashboards: tuple[str, ...]) -> Iterator[Edit]:
@@ -41,6 +43,6 @@ def lost_edits(keystone: Keystone, image: str, dashboards: tuple[str, ...]) -> I
         yield Edit(DASHBOARDS, ", ".join(dashboards), "", effect)
 
 
-def is_edit_forced(keystone: Keystone, edit: Edit) -> bool:
+def objection_to(edit: Edit) -> HeldChange:
     """Each field has its own revision, because the proxy outlasts the dashboards in a forced rollout."""
-    return is_forced(keystone.metadata.annotations, revision_of([edit]))
+    return HeldChange("UnsafeEdit", revision_of([edit]), f"Keystone keeps the previous value of {edit}", (edit.path,))

@@ -5,9 +5,10 @@ The values come from the Deployment and its configuration, so the hold needs no 
 
 from dataclasses import replace
 
-from moorage.core.edits import Edit, HeldChange, combined, revision_of
+from moorage.core.edits import combined
+from moorage.core.holds import unless_forced
 from moorage.core.meta import JsonObject
-from moorage.keystone.service.config.federation_edits import DASHBOARDS, IMAGE, is_edit_forced, lost_edits
+from moorage.keystone.service.config.federation_edits import DASHBOARDS, IMAGE, lost_edits, objection_to
 from moorage.keystone.service.render import Inputs
 from moorage.keystone.types.service import Federation
 from moorage.openstack.types import Image, Resources
@@ -24,7 +25,7 @@ def with_lost_federation(inputs: Inputs, proxy: JsonObject | None) -> Inputs:
     keystone = inputs.keystone
     dashboards = read_values(inputs.config_in_effect, "federation", "trusted_dashboard")
     lost = lost_edits(keystone, proxy["image"], dashboards)
-    edits = {edit.path: edit for edit in lost if not is_edit_forced(keystone, edit)}
+    edits = {edit.path: edit for edit in lost if unless_forced(objection_to(edit), keystone.metadata.annotations)}
     if not edits:
         return inputs
 
@@ -34,13 +35,8 @@ def with_lost_federation(inputs: Inputs, proxy: JsonObject | None) -> Inputs:
     if DASHBOARDS in edits:
         kept = kept.model_copy(update={"trusted_dashboards": dashboards})
 
-    held = combined(map(_hold, edits.values()))
+    held = combined(map(objection_to, edits.values()))
     return replace(inputs, keystone=keystone.with_spec(federation=kept), federation_hold=held)
-
-
-def _hold(edit: Edit) -> HeldChange:
-    message = f"Keystone keeps the previous value of {edit}"
-    return HeldChange("UnsafeEdit", revision_of([edit]), message, (edit.path,))
 
 
 def _image_of(container: JsonObject) -> Image:

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from moorage.core.conditions import find
-from moorage.core.edits import FORCE_ROLLOUT
+from moorage.core.holds import requested_force
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Stalled, Waiting
 from moorage.core.secret import SecretText
@@ -82,7 +82,7 @@ def _job(state: KeystoneState, instance: ServiceInstance) -> JsonObject:
         "identity": identity,
         "hadData": state.was_deployed,
     }
-    if forced := keystone.metadata.annotations.get(FORCE_ROLLOUT):
+    if forced := requested_force(keystone.metadata.annotations):
         settings["forced"] = forced
 
     volume = secret_volume("credential-keys", CREDENTIAL_KEYS, keys)

@@ -6,6 +6,7 @@ Generated Secrets never overwrite existing ones. Invalid content affects only th
 from dataclasses import replace
 from typing import Final
 
+from moorage.core.holds import unless_forced
 from moorage.core.meta import JsonObject, controller_of
 from moorage.core.outcome import Waiting
 from moorage.keystone.backend_settings.compare.precedence import precedence
@@ -23,7 +24,7 @@ from moorage.runtime.children import Ensure, Remove
 from moorage.runtime.ownership import name_conflict_advice
 from moorage.runtime.pipeline import Satisfied
 
-from . import lost_keys
+from .lost_keys import KEY_PAIR_LOST, lost_saml_key_pair
 
 STAGED_SECRET: Final = "-saml-sp-next"  # noqa: S105
 
@@ -35,7 +36,7 @@ def generated(state: KeystoneState) -> Satisfied | Plan | Waiting:
         return Plan(
             "FederationSecrets", (GeneratePassphrase(f"{state.name}{PASSPHRASE_SUFFIX}"), *_passphrase_lost(state))
         )
-    if held := lost_keys.saml_key_pair(state):
+    if held := unless_forced(lost_saml_key_pair(state), state.keystone.metadata.annotations):
         return Waiting("WaitingForBackends", held.message)
     if desired.needs_pair and state.inputs.pair is None:
         return Plan("FederationSecrets", (GeneratePair(f"{state.name}{PAIR_SUFFIX}"), *_pair_lost(state)))
@@ -51,7 +52,7 @@ def _pair_lost(state: KeystoneState) -> tuple[Warn, ...]:
         f'Secret "{state.name}{PAIR_SUFFIX}" was missing, so a new key pair was generated:'
         " register the new SP metadata at the identity provider"
     )
-    return (Warn(lost_keys.KEY_PAIR_LOST, text),)
+    return (Warn(KEY_PAIR_LOST, text),)
 
 
 def _passphrase_lost(state: KeystoneState) -> tuple[Warn, ...]:

@@ -13,6 +13,7 @@ from datetime import datetime
 from typing import Final
 
 from moorage.core import cron
+from moorage.core.holds import unless_forced
 from moorage.core.meta import JsonObject, annotations_of
 from moorage.core.outcome import Stalled, Waiting
 from moorage.core.timestamps import format_timestamp
@@ -41,7 +42,7 @@ from moorage.openstack.workloads.jobs import JobReasons, input_hash, job_state
 from moorage.runtime.children import Remove
 from moorage.runtime.pipeline import Satisfied
 
-from . import lost_keys
+from .lost_keys import lost_credential_keys
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +105,7 @@ def fernet_keys(seen: KeystoneState) -> Satisfied | Plan | Stalled:
 
 def credential_keys(seen: KeystoneState) -> Satisfied | Plan | Stalled:
     """Create the credential keys. `credential_rotation` runs later, once the database is available."""
-    if held := lost_keys.credential_keys(seen):
+    if held := unless_forced(lost_credential_keys(seen), seen.keystone.metadata.annotations):
         return Stalled(held.cause, held.message)
 
     found = _repository(seen, "Credential")
