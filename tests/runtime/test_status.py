@@ -6,7 +6,7 @@ from tests.conformance.gitops import lua
 
 from moorage.app.resources.status import explanation, state_of
 from moorage.core import conditions
-from moorage.core.edits import HeldChange, held_change_of, is_forced
+from moorage.core.edits import HeldChange, held_change_of
 from moorage.core.health import Check, Result, health_of, pending
 from moorage.runtime.metrics import Metrics
 from moorage.runtime.spec import Report
@@ -98,8 +98,3 @@ def test_held_change_lasts_as_long_as_it_is_reported():
 
     assert held_change_of(after(holding)) == held
     assert held_change_of(after(holding, [PASSED])) is None
-
-
-@pytest.mark.parametrize(("value", "forces"), [("2-abc", True), ("1-abc", False), ("true", False), ("", False)])
-def test_annotation_forces_only_its_revision(value, forces):
-    assert is_forced({"moorage.internal/force-rollout": value}, "2-abc", "") is forces

@@ -5,6 +5,9 @@
 #   equivalent  the mutants that no test can tell from the original, with the reason. Copy each from the report.
 
 # The gate and its comparisons
+moorage/core/holds.py:
+  tests: [tests/core/test_holds.py]
+  functions: [unless_forced, objections, held_change, first_hold, untested, requested_force]
 moorage/core/gate.py:
   tests: [tests/core/test_gate.py]
 moorage/keystone/backend/rollout/ldap_comparison.py:
@@ -132,10 +135,6 @@ moorage/keystone/backend/reconcile/roles/typos.py:
   functions: [_closest]
 moorage/keystone/backend/reconcile/federation/group_gate.py:
   tests: [tests/keystone/backend/reconcile/test_group_gate.py]
-  equivalent:
-    - reason: Without a replaced group, the revision has no effect. It is skipped only to save time.
-      mutants:
-        - "_replaced_groups: return {} if replaced and is_forced(state.declared.metadata.annotations, _revision(state)) else replaced -> return {} if is_forced(state.declared.metadata.annotations, _revision(state)) else replaced"
 moorage/openstack/identity/judging.py:
   tests: [tests/openstack/identity/test_judging.py, tests/openstack/identity/test_identity.py, tests/openstack/identity/test_paging.py]
 moorage/kube/discovery.py:
@@ -185,7 +184,7 @@ moorage/pocketid/user/authorization.py:
   tests: [tests/pocketid/lifecycle/test_user_restrictions.py, tests/pocketid/lifecycle/test_user_adoption.py,
     tests/pocketid/lifecycle/test_retained_user.py]
   functions: [is_namesake]
-moorage/pocketid/oidcclient/registration/restrictions.py:
+moorage/pocketid/oidcclient/registration/kept_restrictions.py:
   tests: [tests/pocketid/oidcclient/test_restrictions.py, tests/pocketid/oidcclient/test_takeover.py,
     tests/pocketid/oidcclient/test_version_3.py]
 moorage/pocketid/migrations.py:
@@ -355,9 +354,6 @@ moorage/delegation/migrations.py:
 moorage/delegation/controller/holds.py:
   tests: [tests/delegation/controller/test_defaults.py]
   equivalent:
-    - reason: Every caller has a client. The check is for the type checker.
-      mutants:
-        - "_unforced_limits: if state.client is None or is_forced(state.service.metadata.annotations, _revision(state)): -> if is_forced(state.service.metadata.annotations, _revision(state)):"
     - reason: The length of a revision does not matter.
       mutants:
         - "_revision: return f'{metadata.generation}-{json_digest(metadata.uid)[:8]}' -> return f'{metadata.generation}-{json_digest(metadata.uid)[:9]}'"
@@ -502,13 +498,23 @@ moorage/keystone/project/members.py:
 moorage/keystone/project/decide_deletion.py:
   tests: [tests/keystone/project/test_deletion_rules.py]
   equivalent:
-    - reason: They only change when the next attempt is made, or how many names a message lists.
+    - reason: They only change when the next attempt is made.
       mutants:
-        - "why_children_block: return f'{state.label} cannot be disabled while it has the enabled child projects {join_limited(state.enabled_children, 3)}. Disable those first' -> return f'{state.label} cannot be disabled while it has the enabled child projects {join_limited(state.enabled_children, 4)}. Disable those first'"
         - "_without_keystone: return Waiting(DELETING, f'waiting for Keystone: {fault.message}', after=POLL / 2) -> return Waiting(DELETING, f'waiting for Keystone: {fault.message}', after=POLL * 2)"
         - "_without_keystone: return Waiting(DELETING, f'waiting for Keystone: {fault.message}', after=POLL / 2) -> return Waiting(DELETING, f'waiting for Keystone: {fault.message}', after=POLL / 3)"
         - "deletion_step: return Waiting(DELETING, \"the project's contents are about to be checked\", after=0.0) -> return Waiting(DELETING, \"the project's contents are about to be checked\", after=1.0)"
-        - "held_deletion: why = f'{state.label} is disabled, and may have data in {join_limited(contents.uninspected, 4)}. {_KEEP_IT}' -> why = f'{state.label} is disabled, and may have data in {join_limited(contents.uninspected, 5)}. {_KEEP_IT}'"
+moorage/keystone/project/retention.py:
+  tests: [tests/keystone/project/test_deletion_rules.py]
+  equivalent:
+    - reason: It only changes how many names a message lists.
+      mutants:
+        - "why_children_block: return f'{state.label} cannot be disabled while it has the enabled child projects {join_limited(state.enabled_children, 3)}. Disable those first' -> return f'{state.label} cannot be disabled while it has the enabled child projects {join_limited(state.enabled_children, 4)}. Disable those first'"
+moorage/keystone/project/holds.py:
+  tests: [tests/keystone/project/test_deletion_rules.py, tests/keystone/project/test_removals.py]
+  equivalent:
+    - reason: It only changes how many names a message lists.
+      mutants:
+        - "service_cannot_be_inspected: why = f'{state.label} is disabled, and may have data in {join_limited(state.contents.uninspected, 4)}. {KEEP_IT}' -> why = f'{state.label} is disabled, and may have data in {join_limited(state.contents.uninspected, 5)}. {KEEP_IT}'"
 
 # Client secret rotation
 moorage/pocketid/oidcclient/credentials/steps.py:

@@ -115,12 +115,6 @@ def _from_wire(stored: Mapping[str, Any]) -> HeldChange:
     )
 
 
-def is_forced(annotations: Mapping[str, str] | None, *revisions: str) -> bool:
-    """Whether the annotation forces the change that one of `revisions` identifies."""
-    forced = (annotations or {}).get(FORCE_ROLLOUT, "").split(REVISION_SEPARATOR)
-    return any(revision in forced for revision in revisions if revision)
-
-
 class Edit(NamedTuple):
     """A changed field. The values appear in messages, so they must not be secret."""
 

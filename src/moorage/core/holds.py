@@ -13,7 +13,7 @@ type Annotations = Mapping[str, str] | None
 type Check[Facts] = Callable[[Facts], HeldChange | Iterable[HeldChange] | None]
 type Checks[Facts] = Sequence[Check[Facts]]
 
-_UNTESTED: Final = HeldChange("Untested", "", "the change has not been tested yet")
+_UNTESTED: Final = HeldChange("TestInconclusive", "", "the change has not been tested yet")
 
 
 def unless_forced(objection: HeldChange | None, annotations: Annotations) -> HeldChange | None:
@@ -43,6 +43,11 @@ def objections[Facts](checks: Checks[Facts], facts: Facts) -> Iterator[HeldChang
 def held_change[Facts](checks: Checks[Facts], facts: Facts, annotations: Annotations) -> HeldChange | None:
     """Join the objections that are not forced, for `status.heldChange`. The first one gives the cause."""
     return combined(unless_forced(item, annotations) for item in objections(checks, facts))
+
+
+def first_hold[Facts](checks: Checks[Facts], facts: Facts, annotations: Annotations) -> HeldChange | None:
+    """Return the first objection that is not forced, for checks that make sense only once the earlier ones pass."""
+    return next((item for item in objections(checks, facts) if unless_forced(item, annotations)), None)
 
 
 def untested(revision: str, *also_forced_by: str) -> HeldChange:

@@ -11,7 +11,8 @@ from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.outcome import Waiting
 from moorage.keystone.connection.fault import Fault
 from moorage.keystone.connection.reference import API_NOT_READY, NO_CREDENTIAL, NO_KEYSTONE
-from moorage.keystone.project.decide_deletion import deletion_step, held_deletion
+from moorage.keystone.project.decide_deletion import deletion_step
+from moorage.keystone.project.holds import held_change
 from moorage.keystone.project.markers import Marker, Retention
 from moorage.keystone.project.members import MemberRole, Standing, TrackedRole
 from moorage.keystone.project.ownership import Claimant, TeamRole
@@ -112,7 +113,7 @@ def test_deletion_waits_without_a_hold(observed):
 
     assert (type(step), step.reason) == (Waiting, "Deleting")
     assert step.after is not None
-    assert held_deletion(state(**observed)) is None
+    assert held_change(state(**observed)) is None
 
 
 @pytest.mark.parametrize(
@@ -129,14 +130,14 @@ def test_deletion_waits_without_a_hold(observed):
     ],
 )
 def test_deletion_is_held(observed, cause, revision):
-    held = held_deletion(state(**observed))
+    held = held_change(state(**observed))
 
     assert (held.cause, held.revision) == (cause, revision)
     assert deletion_step(state(**observed)).message == held.message
 
 
 def test_project_that_is_about_to_be_disabled_is_not_held():
-    assert held_deletion(state(found=ENABLED)) is None
+    assert held_change(state(found=ENABLED)) is None
 
 
 def test_force_deletes_a_project_that_could_not_be_inspected():

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from moorage.pocketid.oidcclient.registration.restrictions import consent_of, restrictions_of
+from moorage.pocketid.oidcclient.registration.kept_restrictions import consent_of, restrictions_of
 from moorage.pocketid.oidcclient.state import Groups
 from moorage.pocketid.types.oidcclient import KIND
 

@@ -22,8 +22,9 @@ from moorage.cinder.indices import parent_key
 from moorage.cinder.workload import empty_check
 from moorage.console.batch import Batch
 from moorage.console.bulk import bulk
-from moorage.core.edits import FORCE_ROLLOUT, held_change_of, is_forced
+from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.errors import RefusedError
+from moorage.core.holds import unless_forced
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject, Key, ResourceType, annotations_of, key_of
 from moorage.kube.client import Client
@@ -213,14 +214,14 @@ class Deletion:
 def _refuse_if_not_empty(obj: JsonObject) -> None:
     """Stop waiting for a deletion that only the user can let finish."""
     held = held_change_of(obj)
-    if held is not None and obj["kind"] == "KeystoneProject" and not is_forced(annotations_of(obj), held.revision):
+    if held is not None and obj["kind"] == "KeystoneProject" and unless_forced(held, annotations_of(obj)):
         command = f"moorage force-rollout {obj['kind']} {key_of(obj).name} -n {key_of(obj).namespace}"
         fix = f"To finish anyway, run `{command}`" if held.revision else "Its deletion continues"
         raise RefusedError(f"{label_of(obj['kind'], key_of(obj).name)} is not deleted yet", held.message, fix)
 
     if held is None or held.cause != empty_check.NOT_EMPTY or obj["kind"] != "CinderBackend":
         return
-    if is_forced(annotations_of(obj), held.each[0].revision):
+    if not unless_forced(held.each[0], annotations_of(obj)):
         return
 
     key = key_of(obj)

@@ -12,10 +12,12 @@ from moorage.openstack.identity.projects import Project
 from moorage.runtime.rules import first_result
 from moorage.runtime.spec import Finalized
 
-from .decide_deletion import NOT_DISABLED, deletion_step, why_children_block
+from .decide_deletion import deletion_step
 from .decide_roles import role_step
+from .holds import NOT_DISABLED
 from .markers import Retention, marked_tags, marker_of
 from .ownership import is_adopted, own_marker
+from .retention import why_children_block
 from .services.decide import POLL, declared_keys, quota_step, type_step
 from .state import CreateProject, Plan, ProjectState, UpdateProject
 

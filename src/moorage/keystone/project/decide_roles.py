@@ -3,17 +3,15 @@
 from collections.abc import Iterator
 from typing import Final
 
-from moorage.core.digest import json_digest
-from moorage.core.edits import HeldChange
 from moorage.core.listing import join_limited
 from moorage.core.outcome import Waiting
 from moorage.keystone.roles.project_roles import REQUEST_FAILED
 
-from .members import Standing, TrackedRole
+from .holds import STILL_DECLARED, backend_declares_removed_role
+from .members import Standing
 from .services.decide import POLL, joined
 from .state import ProjectState, RevokeRole
 
-STILL_DECLARED: Final = "RoleStillDeclared"
 _RETRY: Final = 300.0
 """Keystone binds to a directory for a revocation, so frequent attempts could lock the bind account."""
 
@@ -31,21 +29,7 @@ def _obstacles(state: ProjectState) -> Iterator[Waiting]:
         why = state.revocation_error or "the project is not available"
         yield Waiting(REQUEST_FAILED, f"{roles} has left this file, and cannot be revoked: {why}", after=_RETRY)
 
-    if held := held_removal(state.roles_with(Standing.DECLARED_BY_BACKEND)):
+    if held := backend_declares_removed_role(state):
         yield Waiting(STILL_DECLARED, held.message, after=POLL)
 
     yield from (report.obstacle for report in state.roles if report.obstacle)
-
-
-def held_removal(remaining: list[TrackedRole]) -> HeldChange | None:
-    """Report the roles that a backend still gives. A force accepts that they have moved there."""
-    if not remaining:
-        return None
-
-    revision = f"moved-{json_digest([item.role for item in remaining])[:8]}"
-    lines = join_limited([f"{item.role} in {item.line}" for item in remaining], 3)
-    message = (
-        f"the access has not ended, because a backend also declares {lines}. Remove it there too."
-        " If this change is forced, the group keeps that role"
-    )
-    return HeldChange(STILL_DECLARED, revision, message)

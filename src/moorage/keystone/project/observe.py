@@ -5,8 +5,8 @@ from datetime import timedelta
 from typing import Final
 
 from moorage.core import conditions
-from moorage.core.edits import is_forced
 from moorage.core.health import health_of
+from moorage.core.holds import unless_forced
 from moorage.core.meta import JsonObject, Key, is_terminating, status_of
 from moorage.core.outcome import Waiting
 from moorage.core.reconcile_request import is_unacknowledged
@@ -21,11 +21,12 @@ from moorage.runtime.context import ReconcileContext
 
 from .cloud import FRESH_FOR, SHARED_FOR, AllReads, Cloud, cloud_of
 from .decide import attribute_changes, is_recorded, uses_services
-from .decide_deletion import deletes_project, is_closed
-from .decide_roles import held_removal
+from .decide_deletion import deletes_project
+from .holds import backend_declares_removed_role
 from .lookup import with_project
 from .members import Standing, tracked_roles
 from .ownership import Claimant, claimant_of
+from .retention import is_closed
 from .services.contents import contents_of
 from .services.observe import read_services
 from .state import BACKEND_NOT_FOUND, ProjectState, RoleReport
@@ -98,8 +99,7 @@ def _with_roles(state: ProjectState, obj: JsonObject, backends: dict[str, JsonOb
     state = replace(state, roles=reports, groups=groups, tracked=tracked_roles(resource, groups_of(obj), backends))
 
     moved = state.roles_with(Standing.DECLARED_BY_BACKEND)
-    held = held_removal(moved)
-    if held and is_forced(resource.metadata.annotations, held.revision):
+    if moved and not unless_forced(backend_declares_removed_role(state), resource.metadata.annotations):
         return replace(state, tracked=tuple(item for item in state.tracked if item not in moved))
     return state
 

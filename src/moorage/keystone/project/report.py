@@ -15,10 +15,11 @@ from moorage.runtime.clusters.placement import ABANDONED, UNAVAILABLE
 from moorage.runtime.spec import Event, Report
 
 from .decide import RECORDING, RuleResult, project_step, service_steps
-from .decide_deletion import DELETING, NOT_DISABLED, held_deletion
-from .decide_roles import STILL_DECLARED, held_removal, role_step
+from .decide_deletion import DELETING
+from .decide_roles import role_step
+from .holds import NOT_DISABLED, STILL_DECLARED, held_change
 from .markers import marker_of
-from .members import Standing, members_after
+from .members import members_after
 from .services.decide import declared_keys, managed_keys, managed_types
 from .state import BACKEND_NOT_FOUND, ProjectState
 
@@ -81,7 +82,7 @@ def report(state: ProjectState, outcome: Outcome) -> Report:
     required = tuple(_conditions(state))
     ready = conditions.aggregate(required, [item.type for item in required])
     warnings = (Event("Warning", item.reason, item.message) for item in required if item.reason in _PROBLEMS)
-    held = held_removal(state.roles_with(Standing.DECLARED_BY_BACKEND))
+    held = held_change(state)
     events = (*state.events, *warnings)
     return Report((*required, ready), _status(state), events, checks=tuple(_checks(state)), held=held)
 
@@ -200,4 +201,4 @@ def _deletion_report(state: ProjectState, outcome: Outcome) -> Report:
         update={"groups": None, "members": members_after(state.tracked) or None}
     )
     status = {"applied": applied.to_wire() or None}
-    return Report((*kept, ready), status, state.events, checks=(), held=held_deletion(state))
+    return Report((*kept, ready), status, state.events, checks=(), held=held_change(state))

@@ -10,7 +10,8 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from moorage.core.digest import json_digest
-from moorage.core.edits import Edit, HeldChange, is_forced, revision_of
+from moorage.core.edits import Edit, HeldChange, revision_of
+from moorage.core.holds import unless_forced
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject
 from moorage.core.spelling import did_you_mean
@@ -84,7 +85,7 @@ class Kept:
         return Kept(other.with_options(self.options), {**self.rules, **other.rules}, self.edits + other.edits)
 
     def unless_forced(self, annotations: Mapping[str, str]) -> Kept:
-        return Kept() if is_forced(annotations, revision_of(self.edits)) else self
+        return Kept() if self.edits and not unless_forced(self.held("The service"), annotations) else self
 
     def with_options(self, declared: Sections | None) -> dict[str, dict[str, str]]:
         merged = normalized(declared or {})
@@ -125,11 +126,8 @@ def lost_network_policy(
         return None
 
     revision = f"network-{json_digest([live['metadata']['uid']])[:8]}"
-    if is_forced(service.metadata.annotations, revision):
-        return None
-
     message = "the NetworkPolicy stays as it is, because the edit omits spec.networkPolicy. Restore those lines"
-    return HeldChange(_CAUSE, revision, message, ("spec.networkPolicy",))
+    return unless_forced(HeldChange(_CAUSE, revision, message, ("spec.networkPolicy",)), service.metadata.annotations)
 
 
 def lost_options(

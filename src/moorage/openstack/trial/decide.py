@@ -12,9 +12,10 @@ from typing import Final, NamedTuple
 
 from moorage.core.backoff import lockout_delay
 from moorage.core.digest import json_digest
-from moorage.core.edits import CHANGE_HELD_BACK, HeldChange, is_forced
+from moorage.core.edits import CHANGE_HELD_BACK, HeldChange
 from moorage.core.gate import Decision
 from moorage.core.health import PROBE_AT
+from moorage.core.holds import unless_forced, untested
 from moorage.core.meta import JsonObject, ResourceType, controlled_by
 from moorage.core.outcome import Waiting
 from moorage.core.secret_data import secret_bytes, secret_data
@@ -144,7 +145,7 @@ class Trial:
             return Progress(self._remove(SECRET, live), self._testing)
         revision = f"{self.name}-{json_digest([secret['metadata'].get('uid')])[:8]}"
 
-        if is_forced(self.annotations, revision):
+        if not unless_forced(untested(revision), self.annotations):
             return Progress(self._record(new, live), self._testing, accepts=True)
         if self.omission and self.omission.is_weaker:
             held = self._lost_line(self.omission, revision)

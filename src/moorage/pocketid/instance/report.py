@@ -19,7 +19,7 @@ from moorage.runtime.spec import Event, Report
 from .state import FailureKind, InstanceState, ProbeFailure, WorkloadState
 from .workload.children import ENCRYPTION_KEY, name_of
 from .workload.decide import route_awaits_first_user
-from .workload.holds import held_change_of
+from .workload.holds import held_change
 from .workload.render import route_name
 from .workload.takeover import inherited_settings
 from .workload.upgrades import kept_image_note
@@ -51,7 +51,7 @@ def report(state: InstanceState, outcome: Outcome) -> Report:
     result = with_warning(result, "AwaitingFirstUser", _first_user_warning(state))
     result = with_warning(result, "MissingScopes", state.scope_warning)
 
-    held = held_change_of(state, state.deployed) if state.deployed else None
+    held = held_change(state, state.deployed) if state.deployed else None
     return replace(result, checks=checks_of(state), held=held)
 
 

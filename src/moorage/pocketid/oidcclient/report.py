@@ -28,8 +28,8 @@ from .decide import first_fault
 from .features.decide import logo_url
 from .plans import Part, SetGrant
 from .registration.authorization import adopts, denial_reason
+from .registration.kept_restrictions import consent_of, restrictions_of
 from .registration.moves import move_destination, orphaned
-from .registration.restrictions import consent_of, restrictions_of
 from .sizes import excess
 from .state import Absent, ClientState, Found
 

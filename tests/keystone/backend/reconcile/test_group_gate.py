@@ -7,7 +7,7 @@ from tests.keystone.backend.snapshots import backend_of, snapshot
 from tests.keystone.roles import group
 
 from moorage.core.edits import FORCE_ROLLOUT
-from moorage.keystone.backend.reconcile.federation.group_gate import held_groups, with_mapped_groups
+from moorage.keystone.backend.reconcile.federation.group_gate import roles_move_to_unmapped_group, with_mapped_groups
 from moorage.keystone.delivery.records.accepted import accepted_backend, record, with_fields
 from moorage.keystone.types.backend import KIND
 
@@ -79,21 +79,21 @@ CASES = {
 @pytest.mark.parametrize(("before", "after", "rules", "kept"), CASES.values(), ids=CASES)
 def test_edit_with(before, after, rules, kept, type_):
     state = edit(before, after, rules, type_)
-    held = held_groups(state)
+    held = roles_move_to_unmapped_group(state)
 
     assert served(state) == (kept or after)
     assert (held and (held.cause, held.fields)) == (kept and ("SuspectedTypo", ("spec.groups", "spec.mappings")))
 
 
 def test_hold_says_how_to_end_the_old_access():
-    held = held_groups(edit([OPS], [GUESTS], naming("ops", "other")))
+    held = roles_move_to_unmapped_group(edit([OPS], [GUESTS], naming("ops", "other")))
 
     assert held.message.endswith("To end it now, remove the old group from the rules too")
     assert served(edit([OPS], [GUESTS], naming("other"))) == [GUESTS]
 
 
 def test_force_covers_only_its_own_edit():
-    revision = held_groups(edit([OPS], [TYPO], naming("ops"))).revision
+    revision = roles_move_to_unmapped_group(edit([OPS], [TYPO], naming("ops"))).revision
 
     assert revision == "groups-947c5268"  # it is in users' annotations
     assert served(edit([OPS], [TYPO], naming("ops"), force=revision)) == [TYPO]
@@ -106,7 +106,7 @@ def test_rename_waits_for_its_rule_without_being_a_typo():
         state, in_effect=with_fields(state.in_effect, mappings=accepted_backend(state.declared).spec.mappings)
     )
 
-    assert (served(state), held_groups(state)) == ([OPS], None)
+    assert (served(state), roles_move_to_unmapped_group(state)) == ([OPS], None)
 
 
 def test_groups_that_another_hold_keeps_are_not_edited():

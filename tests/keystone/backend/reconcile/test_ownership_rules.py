@@ -56,7 +56,7 @@ def state(
 
 
 def forced(*found):
-    return {"annotations": {FORCE_ROLLOUT: ownership.held_ownership(state(*found)).revision}}
+    return {"annotations": {FORCE_ROLLOUT: ownership.ownership_revokes_roles(state(*found)).revision}}
 
 
 OFF = {"declared": None, "served": None, "is_compared": False}
@@ -144,33 +144,33 @@ def test_consent_ends_when_another_backend_takes_the_domain():
 
 
 def test_hold_lists_what_would_be_revoked_once_all_of_it_is_known():
-    held = ownership.held_ownership(state(BY_HAND, ANOTHER, protected=[ANOTHER]))
+    held = ownership.ownership_revokes_roles(state(BY_HAND, ANOTHER, protected=[ANOTHER]))
 
     assert (str(BY_HAND) in held.message, str(ANOTHER) in held.message) == (True, False)
-    assert held.revision == ownership.held_ownership(state(BY_HAND)).revision
-    assert ownership.held_ownership(state(BY_HAND, gap="truncated")) is None
-    assert ownership.held_ownership(state(is_compared=False)) is None
+    assert held.revision == ownership.ownership_revokes_roles(state(BY_HAND)).revision
+    assert ownership.ownership_revokes_roles(state(BY_HAND, gap="truncated")) is None
+    assert ownership.ownership_revokes_roles(state(is_compared=False)) is None
 
 
 def test_hold_lists_every_role_and_its_condition_stays_within_the_limit():
     name = "n" * 255
     found = [Entry(name, "id", AppliedGrant(role=f"{name}{number}", role_id=str(number))) for number in range(100)]
 
-    message = ownership.held_ownership(state(*found)).message
+    message = ownership.ownership_revokes_roles(state(*found)).message
     assert all(str(entry) in message for entry in found)
     assert len(ownership.no_undeclared_role_remains(state(*found)).message) < 32768
 
 
 def test_hold_explains_a_group_that_is_not_found():
-    message = ownership.held_ownership(state(unresolved=(BY_HAND,))).message
+    message = ownership.ownership_revokes_roles(state(unresolved=(BY_HAND,))).message
 
     assert str(BY_HAND) in message
     assert "openstack group list" in message
-    assert "openstack group list" not in ownership.held_ownership(state(BY_HAND)).message
+    assert "openstack group list" not in ownership.ownership_revokes_roles(state(BY_HAND)).message
 
 
 def test_revision_in_a_users_annotation_survives_an_upgrade():
-    assert ownership.held_ownership(state(BY_HAND)).revision == "ownership-bec385e6"
+    assert ownership.ownership_revokes_roles(state(BY_HAND)).revision == "ownership-bec385e6"
 
 
 def test_ready_message_says_whether_other_roles_may_exist():

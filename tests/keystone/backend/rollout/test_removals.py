@@ -30,8 +30,8 @@ from tests.keystone.external.federated import ISSUER, saml
 from tests.keystone.roles import group
 
 from moorage.core.outcome import Done
-from moorage.keystone.backend.reconcile.federation.report import report
 from moorage.keystone.backend.reconcile.plan import Failure, UpdateDomain
+from moorage.keystone.backend.report import report
 from moorage.keystone.backend.rollout.identity_gate import gate, with_replaced_conditions
 from moorage.keystone.backend.rollout.removals import with_removals
 from moorage.keystone.delivery.records.accepted import record, with_fields

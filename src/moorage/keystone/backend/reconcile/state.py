@@ -7,7 +7,7 @@ from datetime import datetime
 from functools import cached_property
 from typing import TYPE_CHECKING, ClassVar, Final
 
-from moorage.core import conditions
+from moorage.core import conditions, holds
 from moorage.core.conditions import Condition
 from moorage.core.edits import HeldChange
 from moorage.core.health import Health
@@ -278,6 +278,9 @@ class BackendState(ABC):
             if keystone and keystone.not_ready_message
             else ""
         )
+
+    def unless_forced(self, objection: HeldChange | None) -> HeldChange | None:
+        return holds.unless_forced(objection, self.declared.metadata.annotations)
 
     def held_for(self, *causes: str) -> HeldChange | None:
         return self.held if self.held and self.held.cause in causes else None

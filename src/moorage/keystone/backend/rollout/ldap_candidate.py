@@ -3,7 +3,7 @@
 from dataclasses import dataclass, replace
 
 from moorage.core.digest import content_hash, json_digest
-from moorage.core.edits import is_forced
+from moorage.core.holds import unless_forced, untested
 from moorage.keystone.backend.clients.ldap.result import ProbeResult
 from moorage.keystone.backend.clients.ldap.target import Target, target_of
 from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit
@@ -71,9 +71,8 @@ def candidate_of(
     ca = inputs.secrets.get(ldap.tls.ca_bundle_secret_ref.name) if ldap.tls else None
     options = completed_options(ldap, backend.spec.extra_options, backend.status.disabled_accounts)
     target = target_of(ldap, options, bind, (ca or {}).get("ca.crt"))
-    annotations = backend.metadata.annotations or {}
     revision = revision_of(ctx, backend)
-    forced = is_forced(annotations, revision)
+    forced = not unless_forced(untested(revision), backend.metadata.annotations)
     if forced or (inputs.external is not None and inputs.external.domain_config == "API"):
         return Candidate(backend, target, revision, None)
 

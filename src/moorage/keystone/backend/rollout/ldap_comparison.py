@@ -1,8 +1,9 @@
-"""Turn the tests of an LDAP edit into the inputs of `core.gate`. The probe goes first, and a Job may overrule it."""
+"""Judge an LDAP edit by its tests, through `core.gate`. The probe goes first, and a Job may overrule it."""
 
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from moorage.core.gate import Decision, decide
 from moorage.core.health import Result
 from moorage.keystone.backend.clients.ldap.probe import PENDING
 from moorage.keystone.backend.clients.ldap.result import Impact, ProbeResult
@@ -17,6 +18,22 @@ class Probed(NamedTuple):
 
     latest: ProbeResult
     rejection: ProbeResult | None
+
+
+class JobEvidence(NamedTuple):
+    """The Job's report once it has one, and an earlier refusal of its credentials, which keeps it from running."""
+
+    report: TrialReport | None
+    refusal: ProbeResult | None
+
+
+class Evidence(NamedTuple):
+    """The tests of an edit. `in_effect` is None if that address must not be probed, and `job` if none is needed."""
+
+    declared: Probed
+    in_effect: ProbeResult | None
+    was_rejected: bool
+    job: JobEvidence | None = None
 
 
 class Comparison(NamedTuple):
@@ -36,6 +53,21 @@ class LdapEdit:
     declared: Target
     url_in_effect: str
     is_external: bool
+
+    def judge(self, evidence: Evidence, *, must_pass: bool) -> tuple[Decision, ProbeResult | None]:
+        """Return the decision, and the fault of the declared settings. With `must_pass`, no outage excuses them."""
+        found = self.by_probes(evidence.declared, evidence.in_effect)
+        if evidence.job and evidence.job.refusal:
+            found = Comparison(Result.UNTESTABLE, Result.FAILED, evidence.job.refusal)
+        elif evidence.job:
+            found = self.by_job(evidence.job.report, found)
+
+        if must_pass and found.declared in (Result.FAILED, Result.UNTESTABLE):
+            found = Comparison(Result.PASSED, Result.FAILED, found.cause)
+
+        was_rejected = evidence.was_rejected
+        decision = decide(found.in_effect, found.declared, was_rejected=was_rejected, is_rotation=found.is_rotation)
+        return decision, found.cause
 
     def by_probes(self, declared: Probed, in_effect: ProbeResult | None) -> Comparison:
         """Compare the declared settings and those in effect by the operator's own probes.

@@ -8,8 +8,9 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from moorage.core.digest import json_digest
-from moorage.core.edits import HeldChange, combined, is_forced
+from moorage.core.edits import HeldChange, combined
 from moorage.core.health import PROBE_AT
+from moorage.core.holds import unless_forced
 from moorage.keystone.backend_settings import causes
 from moorage.keystone.backend_settings.compare.effects import Effect, enables_everyone
 from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit, path_of
@@ -78,9 +79,7 @@ def _stored_hold(backend: KeystoneIdentityBackend) -> HeldChange | None:
         return None
 
     held = combined(causes.stored_hold(backend, cause) for cause in _FOUND_BY_RECONCILE)
-    if held and is_forced(backend.metadata.annotations, held.revision):
-        return None
-    return held
+    return unless_forced(held, backend.metadata.annotations)
 
 
 def _narrowed(running: Spec, declared: Spec, *, reads_flag: bool) -> Iterator[tuple[str, Spec]]:

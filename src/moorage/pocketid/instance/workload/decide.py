@@ -28,7 +28,7 @@ from moorage.runtime.projection import rolled_out
 from . import pods, render
 from .children import CACHE, DATA, ENCRYPTION_KEY, KINDS, SETTINGS, is_being_collected, is_retained_by, name_of
 from .environment import CERTIFICATE, PRIVATE_KEY, Reference, env_secret_refs, references, secrets
-from .holds import held_change_of
+from .holds import held_change
 from .merging import TemplateError
 from .server_settings import startup_errors
 from .takeover import (
@@ -58,7 +58,7 @@ def stop_if_refused(_state: InstanceState, deployed: WorkloadState) -> Decision:
 
 
 def edits_are_safe(state: InstanceState, deployed: WorkloadState) -> Decision:
-    held = held_change_of(state, deployed)
+    held = held_change(state, deployed)
     return Waiting(CHANGE_HELD_BACK, held.message, after=state.resync) if held else None
 
 

@@ -1,8 +1,10 @@
-"""Hold back the edits of a running server until they are reverted or forced."""
+"""Every reason for which a deployed server holds an edit back."""
 
 from collections.abc import Iterator
+from typing import Final, NamedTuple
 
-from moorage.core.edits import Edit, HeldChange, combined, held_edits, is_forced, joined_revision, revision_of
+from moorage.core import holds
+from moorage.core.edits import Edit, HeldChange, combined, held_edits, joined_revision, revision_of
 from moorage.core.meta import JsonObject, text_at
 from moorage.pocketid.instance.state import InstanceState, WorkloadState
 from moorage.pocketid.lifecycle.credentials import data_text
@@ -26,24 +28,30 @@ from .upgrades import as_it_will_run, crosses_to_version_3, hides_its_version, i
 from .version_3 import DATABASE
 
 
-def held_change_of(state: InstanceState, deployed: WorkloadState) -> HeldChange | None:
-    """Join the objections to the image and to the other edits. One rollout applies both, so both must be forced."""
-    image = _held_image(state, deployed)
-    edits = _held_edits(state, deployed)
-    is_image_forced = image is None or is_forced(state.instance.metadata.annotations, image.revision)
-    return None if is_image_forced and edits is None else combined([image, edits])
+class Facts(NamedTuple):
+    state: InstanceState
+    deployed: WorkloadState
 
 
-def _held_image(state: InstanceState, deployed: WorkloadState) -> HeldChange | None:
-    if crosses_to_version_3(state, deployed):
-        storages = filter(None, _storages(state, deployed))
-        return held_crossing(as_it_will_run(state, deployed), state.inventory, storages)
-    if _moves_implicit_image_to_other_data(state, deployed):
-        message = (
-            "spec.image: the new database or volume may hold data of an unknown version, which the server could migrate"
-            " irreversibly. Set spec.image to a tag that names the version"
-        )
-        return HeldChange("UnsafeEdit", "", message, ("spec.image",))
+def upgrade_to_version_3(facts: Facts) -> HeldChange | None:
+    if not crosses_to_version_3(*facts):
+        return None
+    return held_crossing(as_it_will_run(*facts), facts.state.inventory, filter(None, _storages(*facts)))
+
+
+def default_image_on_other_data(facts: Facts) -> HeldChange | None:
+    if crosses_to_version_3(*facts) or not _moves_implicit_image_to_other_data(*facts):
+        return None
+
+    message = (
+        "spec.image: the new database or volume may hold data of an unknown version, which the server could migrate"
+        " irreversibly. Set spec.image to a tag that names the version"
+    )
+    return HeldChange("UnsafeEdit", "", message, ("spec.image",))
+
+
+def image_without_a_version(facts: Facts) -> HeldChange | None:
+    state, deployed = facts
     if not hides_its_version(state, deployed):
         return None
 
@@ -59,6 +67,32 @@ def _held_image(state: InstanceState, deployed: WorkloadState) -> HeldChange | N
     return HeldChange("UnsafeEdit", revision_of([edit]) if can_force else "", message, (edit.path,))
 
 
+def lost_data_or_restrictions(facts: Facts) -> HeldChange | None:
+    """The revision names each edit, because a rollout applies a new database before the rest."""
+    edits = list(_unsafe_edits(*facts))
+    if not edits:
+        return None
+
+    held = held_edits("Pocket-ID", edits)
+    revision = joined_revision(*(revision_of([edit]) for edit in edits))
+    return held._replace(revision=revision, also_forced_by=(held.revision,))
+
+
+CHECKS: Final[holds.Checks[Facts]] = (
+    # The image comes first, because a migration cannot be undone. At most one of these three objects.
+    upgrade_to_version_3,
+    default_image_on_other_data,
+    image_without_a_version,
+    lost_data_or_restrictions,
+)
+
+
+def held_change(state: InstanceState, deployed: WorkloadState) -> HeldChange | None:
+    """One rollout applies the image and the other edits, so all objections are reported until all are forced."""
+    everything = combined(holds.objections(CHECKS, Facts(state, deployed)))
+    return holds.unless_forced(everything, state.instance.metadata.annotations)
+
+
 def _moves_implicit_image_to_other_data(state: InstanceState, deployed: WorkloadState) -> bool:
     """Unlike other edits of the storage, this also concerns a server that has never responded."""
     if is_explicit(state, deployed) or is_takeover(state, deployed):
@@ -69,17 +103,6 @@ def _moves_implicit_image_to_other_data(state: InstanceState, deployed: Workload
     if running is None or declared is None or is_version_2(instance.spec.image):
         return False
     return any(storage_edits(running._replace(files=declared.files), declared, instance))
-
-
-def _held_edits(state: InstanceState, deployed: WorkloadState) -> HeldChange | None:
-    """The revision names each edit, because a rollout applies a new database before the rest."""
-    edits = list(_unsafe_edits(state, deployed))
-    annotations = state.instance.metadata.annotations
-    revisions = [revision_of([edit]) for edit in edits]
-
-    if is_forced(annotations, revision_of(edits)) or all(is_forced(annotations, item) for item in revisions):
-        return None
-    return held_edits("Pocket-ID", edits)._replace(revision=joined_revision(*revisions))
 
 
 def _has_never_responded(state: InstanceState) -> bool:

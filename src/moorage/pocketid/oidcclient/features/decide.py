@@ -15,7 +15,7 @@ from moorage.pocketid.oidcclient.plans import (
 )
 from moorage.pocketid.oidcclient.registration.decide_config import unsupported
 from moorage.pocketid.oidcclient.registration.desired import supports
-from moorage.pocketid.oidcclient.registration.restrictions import consent_of
+from moorage.pocketid.oidcclient.registration.kept_restrictions import consent_of
 from moorage.pocketid.oidcclient.rule import (
     Decision,
     Rule,

@@ -13,7 +13,7 @@ from moorage.pocketid.tenancy.authorization import adoption_remedies, denial_mes
 from moorage.pocketid.types.references import ALLOW_WEAKER
 
 from .desired import has_ownership_marker, own_id
-from .restrictions import restrictions_of
+from .kept_restrictions import restrictions_of
 
 
 def denial_reason(state: ClientState) -> str:

@@ -18,7 +18,7 @@ from moorage.pocketid.restrictions import RESTRICTION_KEPT
 from moorage.pocketid.types.oidcclient import POLICY_REFUSAL
 
 from .desired import differing, managed_fields, notes_fit, supports, unsent
-from .restrictions import consent_of, kept_restrictions
+from .kept_restrictions import consent_of, kept_restrictions
 
 OPENING: Final = "Opening"
 OPENING_HELD: Final = "OpeningHeldBack"

@@ -17,7 +17,7 @@ from moorage.pocketid.rest.version import Feature, Support
 from moorage.pocketid.tenancy.authorization import is_ownership_marker, marker_for_uid
 
 from .identities import counterpart, held_with_keys, same_identities
-from .restrictions import API_NAMES, kept_restrictions, replay_protection_of
+from .kept_restrictions import API_NAMES, kept_restrictions, replay_protection_of
 
 _ID_NAMESPACE: Final = UUID("6f1dc4f5-55c7-4c8e-9d53-7d2a6f0b9a41")
 """Must never change: derived IDs prove ownership."""

@@ -10,7 +10,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING
 
 from moorage.core.digest import json_digest
-from moorage.core.edits import ID_REVISION_PREFIX, HeldChange, is_forced
+from moorage.core.edits import ID_REVISION_PREFIX, HeldChange
 from moorage.core.urls import without_user
 from moorage.keystone.backend.reconcile.plan import TagDomain
 from moorage.keystone.backend.reconcile.state import DEFAULT_DOMAIN_ID, BackendState, Lookup
@@ -128,9 +128,9 @@ def claim_to(state: BackendState, domain: Domain) -> Claim:
     left = markers.lineage_of(domain)
     if left is not None and _has_same_users(state, left) and not _has_lost_restriction(state, left):
         return Claim.OWNED
-    if is_forced(state.in_effect.metadata.annotations, _revision(state, domain)):
-        return Claim.OWNED
-    return Claim.HELD  # another directory's users would get the accounts of their namesakes, or a leaver theirs
+
+    # Another directory's users would get the accounts of their namesakes, or a leaver theirs.
+    return Claim.HELD if state.unless_forced(held_succession(state, domain)) else Claim.OWNED
 
 
 def _was_left_by_predecessor(state: BackendState, domain: Domain) -> bool:

@@ -7,7 +7,8 @@ from dataclasses import replace
 from difflib import get_close_matches
 
 from moorage.core.digest import json_digest
-from moorage.core.edits import HeldChange, is_forced
+from moorage.core.edits import HeldChange
+from moorage.core.holds import untested
 from moorage.keystone.backend.reconcile.roles.project_entries import mapped_names
 from moorage.keystone.backend_settings.causes import SUSPECTED_TYPO
 from moorage.keystone.delivery.records.accepted import accepted_backend, with_fields
@@ -25,6 +26,8 @@ def with_mapped_groups(state: FederationState) -> FederationState:
     replaced = _replaced_groups(state)
     if not replaced or state.in_effect.spec.groups != state.declared.spec.groups:
         return state
+    if not state.unless_forced(untested(_revision(state))):
+        return state
 
     groups = _groups(state.declared)
     for name, old in replaced.items():
@@ -40,8 +43,8 @@ def with_mapped_groups(state: FederationState) -> FederationState:
     return replace(state, in_effect=with_fields(state.in_effect, groups=tuple(groups.values())))
 
 
-def held_groups(state: FederationState) -> HeldChange | None:
-    """Return the hold for roles that move to a group that no mapping rule names, or None.
+def roles_move_to_unmapped_group(state: FederationState) -> HeldChange | None:
+    """Object to roles that move to a group that no mapping rule names.
 
     A group that a declared rule names is no typo. It only waits until that rule is in effect.
     """
@@ -74,7 +77,7 @@ def _replaced_groups(state: FederationState) -> dict[str, FederationGroup]:
             if closest.casefold() in map(str.casefold, mapped):  # MySQL ignores the letter case
                 replaced[name] = before[closest]
 
-    return {} if replaced and is_forced(state.declared.metadata.annotations, _revision(state)) else replaced
+    return replaced
 
 
 def _groups(backend: KeystoneIdentityBackend) -> dict[str, FederationGroup]:

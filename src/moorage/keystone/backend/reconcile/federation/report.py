@@ -6,7 +6,6 @@ from typing import Final
 
 from moorage.core import conditions
 from moorage.core.conditions import Condition
-from moorage.core.edits import HeldChange, combined
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Failed, Outcome, Waiting
 from moorage.core.timestamps import format_timestamp
@@ -15,12 +14,10 @@ from moorage.keystone.backend.reconcile.lifecycle import report_parts as parts
 from moorage.keystone.backend.reconcile.lifecycle.health import checks_of
 from moorage.keystone.backend.reconcile.roles.ownership import (
     claims_all_roles,
-    held_ownership,
     ownership_status,
     roles_note,
 )
 from moorage.keystone.backend.reconcile.roles.project_report import projects_status
-from moorage.keystone.backend.reconcile.roles.typos import suspected_typo
 from moorage.keystone.backend.reconcile.rule import RuleResult, Rules, evaluate
 from moorage.keystone.backend_settings import causes
 from moorage.keystone.backend_settings.adoption import is_released
@@ -44,7 +41,6 @@ from .decide_deletion import logins_are_disabled
 from .decide_mappings import nothing_is_foreign
 from .deployed import provider_is_in_domain
 from .health import provider_checks
-from .mapping_gate import held_rules
 from .state import FederationState
 
 _PROOF: Final = "the cloud's web server redirects logins to the provider; it does not show which files it loaded"
@@ -70,10 +66,8 @@ def report(state: FederationState, outcome: Outcome) -> Report:
         status |= parts.accepted_status(state, in_effect=objects.is_true or _has_users(state))
     status |= parts.approval_status(state, status, approved=state.proposal, fallback=state.fallback)
 
-    # Held rules, schemas and removals come last, because they delay nothing else.
     objects_result = evaluate(rules_for(state).objects, state) if objects.reason == CHANGE_HELD_BACK else None
-    settings = parts.first_hold(domain_result, objects_result, config_result)
-    held = combined((settings, held_rules(state), _held_schema(state), suspected_typo(state), held_ownership(state)))
+    held = parts.first_hold(domain_result, objects_result, config_result)
 
     events = parts.events_of(state, outcome, found, _group_events(state), _warnings(state))
     return Report(found, status, events, checks=checks_of(state, provider_checks(state)), held=held)
@@ -122,13 +116,6 @@ def _warnings(state: FederationState) -> Iterator[tuple[str, str]]:
     yield from (("MappingCaution", caution) for caution in state.details.cautions)
     if warning := bypassed_edit(state):
         yield "MappingEditBypassed", warning
-
-
-def _held_schema(state: FederationState) -> HeldChange | None:
-    if state.objects is None:
-        return causes.stored_hold(state.in_effect, causes.REMOVES_ASSIGNMENTS)
-    obstacle = state.objects.schema_obstacle
-    return obstacle if isinstance(obstacle, HeldChange) else None
 
 
 def _stale(state: FederationState) -> str:

@@ -5,7 +5,7 @@ records how its users were identified, because a backend that identifies them di
 """
 
 from moorage.core.digest import json_digest
-from moorage.core.edits import ID_REVISION_PREFIX, HeldChange, is_forced
+from moorage.core.edits import ID_REVISION_PREFIX, HeldChange
 from moorage.keystone.backend.reconcile.adoption.succession import source_digest, source_fields
 from moorage.keystone.backend_settings import causes, markers
 from moorage.keystone.delivery.records.accepted import accepted_backend
@@ -32,7 +32,7 @@ def held_return(state: FederationState, provider: IdentityProvider) -> HeldChang
     retention = markers.retention_of(provider)
     sources = (retention.source if retention else "", source_digest(state.in_effect))
     revision = f"{ID_REVISION_PREFIX}{json_digest([provider.id, *sources])}"
-    if sources[0] == sources[1] or is_forced(state.in_effect.metadata.annotations, revision):
+    if sources[0] == sources[1]:
         return None
 
     message = (
@@ -40,4 +40,4 @@ def held_return(state: FederationState, provider: IdentityProvider) -> HeldChang
         " With these settings, users may get new IDs, or the accounts and roles of earlier users. Restore the earlier"
         " values, or set another identityProviderName"
     )
-    return HeldChange(causes.ADOPTION_DIFFERS, revision, message, source_fields(state.in_effect))
+    return state.unless_forced(HeldChange(causes.ADOPTION_DIFFERS, revision, message, source_fields(state.in_effect)))

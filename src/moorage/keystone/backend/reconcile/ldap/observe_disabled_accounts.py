@@ -8,7 +8,7 @@ import asyncio
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
-from moorage.core.edits import is_forced
+from moorage.core.holds import untested
 from moorage.keystone.backend.clients.ldap.connection import ConnectionFailed
 from moorage.keystone.backend.clients.ldap.estimate import excluded_users
 from moorage.keystone.backend.rollout.ldap_detection import detected, recorded
@@ -38,7 +38,7 @@ async def with_disabled_accounts(ctx: ReconcileContext, state: DirectoryState) -
     if is_settled or state.terminating:
         return replace(state, disabled_accounts=found)
 
-    is_hold_forced = is_forced(backend.metadata.annotations, hold_revision(found))
+    is_hold_forced = not state.unless_forced(untested(hold_revision(found)))
     found = found.model_copy(update={"would_exclude": None})
     if is_hold_forced or not uses_enabled_defaults(backend.spec.extra_options or {}):
         return replace(state, disabled_accounts=found)

@@ -4,7 +4,7 @@ from difflib import SequenceMatcher, get_close_matches
 from typing import TYPE_CHECKING, Final
 
 from moorage.core.digest import json_digest
-from moorage.core.edits import HeldChange, is_forced
+from moorage.core.edits import HeldChange
 from moorage.core.listing import join_limited
 from moorage.keystone.backend_settings.causes import SUSPECTED_TYPO
 from moorage.keystone.delivery.records.accepted import accepted_backend
@@ -23,6 +23,13 @@ _SHOWN: Final = 3
 
 def held_removals(state: BackendState) -> dict[Assignment, Entry]:
     """Return the recorded assignment that stays, for each declared one that cannot replace it."""
+    kept = _irreplaceable(state)
+    if state.unless_forced(_objection(_own(kept))):
+        return kept
+    return {item: entry for item, entry in kept.items() if item.source}
+
+
+def _irreplaceable(state: BackendState) -> dict[Assignment, Entry]:
     removed = _removed(state)
     if not removed:
         return {}
@@ -35,8 +42,6 @@ def held_removals(state: BackendState) -> dict[Assignment, Entry]:
         if entry := by_key.get(stored.get(text_of(assignment.alias), "")):
             held[assignment] = entry
 
-    if is_forced(state.declared.metadata.annotations, _revision(_own(held))):
-        return {item: entry for item, entry in held.items() if item.source}
     return held
 
 
@@ -49,8 +54,11 @@ def _own(held: dict[Assignment, Entry]) -> dict[Assignment, Entry]:
     return {item: entry for item, entry in held.items() if not item.source}
 
 
-def suspected_typo(state: BackendState) -> HeldChange | None:
-    held = _own(held_removals(state))
+def role_replaced_by_typo(state: BackendState) -> HeldChange | None:
+    return _objection(_own(_irreplaceable(state)))
+
+
+def _objection(held: dict[Assignment, Entry]) -> HeldChange | None:
     if not held:
         return None
 

@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
-from moorage.core.edits import is_forced
+from moorage.core.holds import untested
 from moorage.keystone.backend.clients.ldap.estimate import estimate
 from moorage.keystone.backend.reconcile.ldap.state import DirectoryState
 from moorage.keystone.backend.reconcile.ldap.users import groups_of
@@ -65,7 +65,7 @@ async def _sought(state: DirectoryState, known: InstalledFile) -> InstalledFile:
     revision = published_revision(state)
     edit = _edit(state, known.search)
     may_cut = any(Effect.CUTS_ACCESS in edit.effects(name) for name in edit.changed)
-    if not may_cut or is_forced(state.in_effect.metadata.annotations, revision):
+    if not may_cut or not state.unless_forced(untested(revision)):
         return _as_installed(state)
     if known.published == revision and known.leavers:
         return known
