@@ -40,6 +40,7 @@ def state(*, force="", spec=(), **observed):
     """A disabled and empty project with the policy Delete, unless the arguments differ."""
     obj = manifest(REFERENCE, **{"deletionPolicy": "Delete", **dict(spec)})
     obj["metadata"] |= {"uid": "1234567890", "annotations": {FORCE_ROLLOUT: force}}
+    obj["metadata"]["deletionTimestamp"] = "2026-01-01T00:00:00Z"
     defaults = {"found": DISABLED, "contents": Contents(), "claimant": Claimant("here", team=frozenset({TEAM}))}
     return ProjectState(KIND.parse(obj), **(defaults | observed))
 

@@ -13,7 +13,7 @@ from moorage.cinder.service.validation import invariants
 from moorage.cinder.workload.baseline import baseline_of
 from moorage.cinder.workload.names import SCHEDULER
 from moorage.core import holds
-from moorage.core.edits import HeldChange, combined
+from moorage.core.edits import HeldChange
 from moorage.openstack.adoption.decide import REASON as EXISTING_DATABASE
 from moorage.openstack.adoption.decide import objection
 from moorage.openstack.kinds import DEPLOYMENT
@@ -121,9 +121,4 @@ def held_change(state: CinderState) -> HeldChange | None:
     if state.owned(DEPLOYMENT, SCHEDULER) is None:
         return None
 
-    # The database's Job judges a force itself. Until it has, the status must keep the revision of its objection.
-    annotations = state.cinder.metadata.annotations
-    return combined(
-        item if item.cause == EXISTING_DATABASE else holds.unless_forced(item, annotations)
-        for item in holds.objections(CHECKS, state)
-    )
+    return holds.held_change(CHECKS, state, state.cinder.metadata.annotations)
