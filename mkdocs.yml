@@ -137,6 +137,8 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/common-fields.md
       - Settings:
           - reference/held-changes.md
+          - reference/risky-edits.md
+          - reference/ldap-tests.md
           - reference/extra-options.md
           - reference/reserved-options.md
           - reference/pods.md

@@ -76,8 +76,8 @@ def generated() -> dict[str, str]:
     files |= {f"docs/reference/{name}": text for name, text in pages().items()}
     for path, kinds in reference_audit.PAGES.items():
         files[path] = reference_audit.with_table((ROOT / path).read_text(encoding="utf-8"), kinds)
-    patches = (ROOT / reference_patches.PAGE).read_text(encoding="utf-8")
-    files[reference_patches.PAGE] = reference_patches.with_tables(patches)
+    for page in (reference_holds, reference_patches):
+        files[page.PAGE] = page.with_tables((ROOT / page.PAGE).read_text(encoding="utf-8"))
     limits = (ROOT / reference_limits.PAGE).read_text(encoding="utf-8")
     files[reference_limits.PAGE] = reference_limits.with_tables(limits, files)
     files[reference_reasons.PAGE] = reference_reasons.page(files)

@@ -19,19 +19,19 @@ Every kind:
   RemoteChildrenAbandoned: The target cluster stayed unavailable during a deletion. Its objects [remain there](../guides/target-clusters.md#delete-a-service), and may hold the only copy of its keys.
 
 Causes of held changes:
-  UnsafeEdit: The edit would give users or groups [new IDs](held-changes.md#new-ids), or has [lost a line](held-changes.md#lost-lines). Revert or force it.
-  StrandsData: The edit would leave volumes or backups on their previous storage. [Revert or force it](held-changes.md#cinders-storage).
-  NotEmpty: A removed backend or backup target keeps running, because it has volumes or backups. [Empty it, or force the removal](held-changes.md#cinders-storage).
+  UnsafeEdit: The edit would give users or groups [new IDs](risky-edits.md#new-ids), or has [lost a line](risky-edits.md#lost-lines). Revert or force it.
+  StrandsData: The edit would leave volumes or backups on their previous storage. [Revert or force it](cinder-operations.md#changes-of-the-storage).
+  NotEmpty: A removed backend or backup target keeps running, because it has volumes or backups. [Empty it, or force the removal](cinder-operations.md#changes-of-the-storage).
   UnreadableOption: The service could not read [an option's value](extra-options.md#types). Correct it.
-  UnusableSettings: Moorage [cannot build a configuration](held-changes.md#settings-that-cannot-be-rendered) from the settings. Follow the message.
-  DirectoryRejects: New LDAP settings [failed their test](held-changes.md#ldap). Correct the fields that the message names.
+  UnusableSettings: Moorage [cannot build a configuration](held-changes.md#keystoneidentitybackend) from the settings. Follow the message.
+  DirectoryRejects: New LDAP settings [failed their test](ldap-tests.md). Correct the fields that the message names.
   FirstBindRefused: The directory refuses a new backend's bind account. Correct its Secret.
-  ProviderRejects: New OIDC or SAML settings [failed their test](held-changes.md#oidc-and-saml). Correct the fields that the message names.
-  TrialFailed: New settings or a new image failed their [test before rollout](held-changes.md#what-is-tested). Correct or revert them.
+  ProviderRejects: New OIDC or SAML settings [failed their test](provider-probes.md#the-test-of-an-edit). Correct the fields that the message names.
+  TrialFailed: New settings or a new image failed their [test before rollout](held-changes.md#what-is-held). Correct or revert them.
   RemovalRejected: A [removal of access](held-changes.md#removals-of-access) in a held LDAP edit has failed its own test. Correct the fields that the message names.
-  TestInconclusive: A test had [no clear result](held-changes.md#the-decision), and is repeated. Wait, or force the change.
+  TestInconclusive: A test had [no clear result](held-changes.md#tests-before-a-rollout), and is repeated. Wait, or force the change.
   AdoptionDiffers: The manifest would change the access or user IDs of what it adopts. Make it match the cloud, or force the change.
-  SuspectedTypo: An edit replaces a role assignment with one that [looks misspelt](held-changes.md#roles). Correct it, or force the change.
+  SuspectedTypo: An edit replaces a role assignment with one that [looks misspelt](held-changes.md#keystoneidentitybackend). Correct it, or force the change.
   MappingRejected: A mapping rule [names a missing object](providers.md#names-that-do-not-exist). Correct the name, or create the object.
   RemovesAssignments: Mapping schema 3.0 would remove users' roles. [Move them to groups, or force the switch](providers.md#switch-to-30).
   ExcludesAccounts: 'Reading the [flag for disabled accounts](ldap.md#disabled-accounts) would stop a service account or the last administrator. Enable or replace it, or force the change.'
@@ -60,7 +60,7 @@ Keystone and Cinder:
   ClusterNotReady: The database, cache or broker that a `clusterRef` names is missing or not ready. Check its status.
   CacheNotShared: The Memcached has several replicas, so Keystone's workers would miss revocations. [Run one, or list the servers](other-operators.md#cache-and-broker).
   WaitingForDatabase: mariadb-operator is still preparing the database or the account, a deleted service of the same name still has them, or an upgrade waits for a move to another server. The message says which.
-  TestingConnection: New settings are in their [test before rollout](held-changes.md#what-is-tested). Wait for it.
+  TestingConnection: New settings are in their [test before rollout](held-changes.md#what-is-held). Wait for it.
   DeploymentReady: The API pods run the current configuration.
   WaitingForDeployment: The API pods are not all updated and ready. On an identity backend, it means that you must export its files and run the deployment tool.
   BootstrapComplete: The bootstrap Job has registered the service's user and endpoints in Keystone.
@@ -143,8 +143,8 @@ Progress and events of identity backends:
   RoleRevoked: Moorage has revoked a role. The event is a warning if [someone else assigned it](ldap.md#own-all-roles).
   RoleRetained: A role that you removed stays, because Moorage never adopted it. Revoke it yourself, or declare it again. Or a user of a deleted provider [keeps a role](federation.md#users-who-stay).
   UserRolesFound: Some users have direct roles, which Moorage [never revokes](ldap.md#own-all-roles). Review them.
-  AccessReduced: An LDAP edit rolled out, and [some users lost access](held-changes.md#who-keeps-access). Revert it if you did not intend that.
-  AccessWidened: An LDAP edit rolled out, and [some users gained access](held-changes.md#who-keeps-access). Revert it if you did not intend that.
+  AccessReduced: An LDAP edit rolled out, and [some users lost access](ldap-tests.md#who-keeps-access). Revert it if you did not intend that.
+  AccessWidened: An LDAP edit rolled out, and [some users gained access](ldap-tests.md#who-keeps-access). Revert it if you did not intend that.
   DirectoryProbeFailed: The directory failed its [health check](ldap.md#health-checks). Look up the reason that starts the message.
   KeystoneVulnerable: This release of Keystone has [a flaw that affects the backend](extra-options.md#vulnerable-keystone-releases). Upgrade Keystone.
   Connected, UserFound: Keystone can use the directory.
