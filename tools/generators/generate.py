@@ -54,6 +54,7 @@ def generated() -> dict[str, str]:
     """Map repository-relative paths to their generated text."""
     import chart
     import reference_audit
+    import reference_holds
     import reference_limits
     import reference_patches
     import reference_reasons
