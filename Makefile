@@ -10,7 +10,7 @@ PYTHON ?= $(firstword $(wildcard /usr/bin/python$(PYTHON_VERSION) /usr/local/bin
 JOBS ?= 3
 # Cache bytecode even where a container disables it, or every test process recompiles its imports.
 export PYTHONDONTWRITEBYTECODE :=
-PYTEST = $(PY) -m pytest -n $(JOBS) --dist loadfile $(if $(DURATIONS),--durations=$(DURATIONS))
+PYTEST = $(PY) -m pytest -n $(JOBS) --dist loadfile $(if $(DURATIONS),--durations=$(DURATIONS)) $(if $(MARKER_INDEX),--marker-index=$(MARKER_INDEX))
 LOCAL := not e2e and not conformance and not soak and not acceptance
 # Folders in which most tests start a server or a subprocess.
 NOT_UNIT := cli compatibility conformance delegation/integrations docs e2e export real
@@ -58,7 +58,7 @@ DEMO_PACKAGES_sign-on := $(PODS) apache2-bin $(NODE)
 DEMO_PACKAGES_teams := $(PODS) slapd $(CEPH_SERVERS)
 DEMO_PACKAGES_workload := $(PODS)
 
-.PHONY: help demo demo-packages unit coverage format dist test e2e installed conformance servers guards contract acceptance record cluster kolla images soak mutants check bench docs generate cases lock clean debian
+.PHONY: help demo demo-packages marker-index unit coverage format dist test e2e installed conformance servers guards contract acceptance record cluster kolla images soak mutants check bench docs generate cases lock clean debian
 
 help:  ## list the targets
 	@grep -hE '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -73,6 +73,10 @@ endif
 
 demo-packages:
 	@$(APT) $(DEMO_PACKAGES_$(DEMO))
+
+# One process imports every test file and caches its bytecode. With MARKER_INDEX, later workers import only their files.
+marker-index: .venv/.ready
+	@$(PY) -m pytest --collect-only -qq --write-marker-index=$(MARKER_INDEX) tests | sed '/^tests.*: [0-9]*$$/d'
 
 unit: .venv/.ready  ## run the quick, synchronous part of `make test`
 	@$(PYTEST) -m "$(LOCAL) and not asyncio and not integration$(if $(TESTS),, and not slow)" $(NOT_UNIT:%=--ignore=tests/%) $(or $(TESTS),tests)

@@ -19,7 +19,7 @@ from tests.samples import mark_cases_outside_samples
 
 from moorage.http.ssrf import FetchFailed, Guard
 
-pytest_plugins = ["tests.fakes.pocketid.plugin"]
+pytest_plugins = ["tests.allocator", "tests.fakes.pocketid.plugin", "tests.marker_index"]
 
 E2E_FIXTURES = frozenset({"machine", "real_keystone", "real_rule_processor"})
 """Fixtures that need root or Debian packages: the sandboxing node, Keystone and its rule processor."""

@@ -54,13 +54,36 @@ def _stop(child: subprocess.Popen[str]) -> None:
     child.communicate()
 
 
-def _serve() -> None:
+def _preload() -> None:
+    """Do once what each command would do first: import the modules, and compile each kind's schema and model."""
     import moorage
-    from moorage.cli import main
+    from moorage.app import systems
 
     for found in walk_packages(moorage.__path__, "moorage."):
         if not found.name.endswith(".__main__") and ".scripts." not in found.name:  # scripts run in other images
             import_module(found.name)
+
+    for kind in systems.KINDS:
+        kind.model.model_rebuild()
+        _compile_rules(kind.structural.root, resource=True)
+
+
+def _compile_rules(node: Any, *, resource: bool = False) -> None:
+    from moorage.schema.cel.program import compiled_rules
+
+    if node.rules:
+        compiled_rules(node, resource=resource)
+    for child in node.children():
+        _compile_rules(child)
+
+
+def _serve() -> None:
+    from moorage.cli import main
+    from moorage.cli.loading import long_imports
+
+    with long_imports():  # a collection in a forked command would also copy every page
+        _preload()
+
     for line in sys.stdin:
         pid = os.fork()
         if not pid:

@@ -21,6 +21,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from tests.allocator import HUGE_PAGES
 from tests.real.http_probe import probe
 from tests.real.ports import children, free_port
 from tests.real.process import Command, Process, running
@@ -104,6 +105,8 @@ def sandbox(root: RootFs, folder: Path, packages: Path | None = None) -> list[st
     if packages:
         binds += ["--ro-bind", str(packages), PACKAGES]
     environment = {"PATH": "/usr/local/bin:/usr/bin:/bin"} | dict(root.environment)
+    if (root.root / "usr/bin/python3.13").exists():
+        environment |= HUGE_PAGES
     for name, value in environment.items():
         binds += ["--setenv", name, value]
     return ["bwrap", *binds, "--chdir", "/var/lib/keystone"]
