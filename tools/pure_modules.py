@@ -1,7 +1,7 @@
 """Check that the pure modules import nothing that does I/O, or reads the clock (`make check`).
 
-A module is pure if it is in a base layer, or if its name says that it validates, decides, renders, compares or reports.
-So is every module of a system that a pure module imports, unless `MIXED` lists it.
+A module is pure if it is in a base layer, or if its name says that it validates, decides, holds, renders, compares or
+reports. So is every module of a system that a pure module imports, unless `MIXED` lists it.
 """
 
 import re
@@ -13,8 +13,8 @@ _SYSTEM = r"moorage\.(keystone|cinder|pocketid|delegation|openstack)"
 _BY_NAME = re.compile(
     rf"""
     moorage\.(core|render|schema)(\..+)?
-    | {_SYSTEM}(\.\w+)*\.((admission|decide|render|report)(_\w+)? | \w+_comparison)
-    | {_SYSTEM}\.(types | audit\.checks | backend\.settings | backend\.reconcile\.adoption)(\..+)?
+    | {_SYSTEM}(\.\w+)*\.((admission|decide|holds|render|report)(_\w+)? | \w+_comparison)
+    | {_SYSTEM}\.(types | audit\.checks | backend_settings | roles | backend\.reconcile\.adoption)(\..+)?
     """,
     re.VERBOSE,
 )

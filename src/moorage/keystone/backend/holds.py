@@ -7,7 +7,7 @@ from moorage.core.edits import HeldChange
 from moorage.keystone.backend_settings import causes
 
 from .decide import AnyState
-from .reconcile.federation import group_gate, mapping_gate, schema_gate
+from .reconcile.federation import group_gate, mapping_gate
 from .reconcile.federation.state import FederationState
 from .reconcile.roles import ownership, typos
 
@@ -81,7 +81,15 @@ def roles_move_to_unmapped_group(facts: Facts) -> HeldChange | None:
 
 
 def schema_removes_roles(facts: Facts) -> HeldChange | None:
-    return schema_gate.schema_removes_roles(facts.state) if isinstance(facts.state, FederationState) else None
+    """Judged in `reconcile/federation/schema_gate.py`. The stored result stands while Keystone does not respond."""
+    state = facts.state
+    if not isinstance(state, FederationState):
+        return None
+    if state.objects is None:
+        return causes.stored_hold(state.in_effect, causes.REMOVES_ASSIGNMENTS)
+
+    obstacle = state.objects.schema_obstacle
+    return obstacle if isinstance(obstacle, HeldChange) else None
 
 
 def role_replaced_by_typo(facts: Facts) -> HeldChange | None:

@@ -8,8 +8,8 @@ from tests.keystone.backend.snapshots import backend_of, snapshot
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.keystone.backend.reconcile.lifecycle.report_parts import conflict_report
 from moorage.keystone.backend.reconcile.roles import ownership
-from moorage.keystone.backend.reconcile.roles.record import grant_of
 from moorage.keystone.backend.reconcile.state import ConflictingBackend
+from moorage.keystone.roles.record import grant_of
 from moorage.keystone.roles.state import Comparison, Entry, Roles
 from moorage.keystone.types.backend import KIND, AppliedGrant
 

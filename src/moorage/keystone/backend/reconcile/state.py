@@ -16,8 +16,9 @@ from moorage.keystone.backend_settings.render import VARIANTS, Projection
 from moorage.keystone.delivery.records.mount import Delivery, Mount
 from moorage.keystone.delivery.records.proposal import Proposal
 from moorage.keystone.roles.assignments import Assignment, assignments_of, group_names
+from moorage.keystone.roles.record import recorded_groups
 from moorage.keystone.roles.state import Obstacle, Projects, Roles
-from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, KeystoneIdentityBackend
+from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, AppliedGroup, KeystoneIdentityBackend
 from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX
 from moorage.runtime.rules import Unknown
 from moorage.runtime.spec import Event
@@ -261,6 +262,14 @@ class BackendState(ABC):
         if self.found is not None:
             return self.found.id
         return "" if self.adopts else domain_id_of(self.in_effect.metadata.uid)
+
+    @property
+    def last_domain_id(self) -> str:
+        return self.domain_id or self.in_effect.status.domain_id or ""
+
+    @property
+    def recorded_groups(self) -> tuple[AppliedGroup, ...]:
+        return recorded_groups(self.in_effect)
 
     @property
     def found(self) -> Domain | None:

@@ -6,7 +6,6 @@ from moorage.core.listing import join_limited
 from moorage.core.outcome import Done, Failed, Outcome, Waiting
 from moorage.keystone.backend.reconcile.adoption.release import domain_is_unmarked, other_owner_keeps_everything
 from moorage.keystone.backend.reconcile.plan import DeleteDomain, DisableDomain, DomainPlan, Plan
-from moorage.keystone.backend.reconcile.roles.record import revoked_on_deletion
 from moorage.keystone.backend.reconcile.rule import POLL, RuleResult, Rules, evaluate
 from moorage.keystone.backend.reconcile.state import (
     DEFAULT_DOMAIN_ID,
@@ -16,6 +15,7 @@ from moorage.keystone.backend.reconcile.state import (
 )
 from moorage.keystone.backend_settings.federation.desired import applied_of
 from moorage.keystone.backend_settings.render import VARIANTS
+from moorage.keystone.roles.record import revoked_on_deletion
 from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, READY
 from moorage.runtime.spec import Event, Finalized
 

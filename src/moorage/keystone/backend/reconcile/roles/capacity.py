@@ -5,10 +5,9 @@ from collections.abc import Collection
 from typing import Final
 
 from moorage.keystone.roles.assignments import Assignment, assignments_of
+from moorage.keystone.roles.record import recorded_groups
 from moorage.keystone.roles.state import Obstacle
 from moorage.keystone.types.backend import KeystoneIdentityBackend
-
-from .record import recorded_groups
 
 MAX_ASSIGNMENTS: Final = 3000
 """A backend's status records each assignment, and must fit into etcd."""

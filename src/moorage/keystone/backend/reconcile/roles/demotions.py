@@ -12,6 +12,7 @@ from moorage.keystone.backend.reconcile.state import BackendState
 from moorage.keystone.connection.caches import shared_cache
 from moorage.keystone.roles.allowed_roles import default_roles_above
 from moorage.keystone.roles.assignments import Assignment
+from moorage.keystone.roles.record import grant_of, last_known_ids, undeclared
 from moorage.keystone.roles.state import GROUP_NOT_FOUND, ROLE_REFUSED, Demotion, Entry
 from moorage.openstack.identity.administrators import with_implying_roles
 from moorage.openstack.identity.client import Identity, IdentityError
@@ -19,7 +20,6 @@ from moorage.openstack.identity.names import folded
 from moorage.runtime.context import ReconcileContext
 
 from .lookup import NameCache
-from .record import grant_of, last_known_ids, undeclared
 
 
 async def with_demotions[State: BackendState](ctx: ReconcileContext, state: State, identity: Identity) -> State:

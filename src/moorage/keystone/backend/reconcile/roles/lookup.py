@@ -10,6 +10,7 @@ from moorage.core.reconcile_request import RECONCILE_AT
 from moorage.keystone.backend.reconcile.state import BackendState
 from moorage.keystone.connection.caches import shared_cache
 from moorage.keystone.roles.assignments import Assignment, Project
+from moorage.keystone.roles.record import assigned
 from moorage.keystone.roles.state import ROLE_REFUSED, Obstacle, Roles
 from moorage.openstack.identity.access import SYSTEM, Grant, Scope
 from moorage.openstack.identity.administrators import CLOUD_WIDE_ROLES
@@ -20,7 +21,6 @@ from moorage.runtime.context import ReconcileContext
 
 from .capacity import beyond_capacity
 from .grants import GrantReader
-from .record import assigned
 
 NAME_TTL: Final = timedelta(minutes=5)
 """Lifetime of cached role and project IDs. Missing names are not cached."""

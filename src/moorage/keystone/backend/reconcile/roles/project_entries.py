@@ -11,12 +11,11 @@ from moorage.keystone.mapping.rules import keystone_rules
 from moorage.keystone.roles.allowed_roles import AllowedRoles
 from moorage.keystone.roles.assignments import Assignment, group_names
 from moorage.keystone.roles.project_roles import BY_BACKEND, WAITING_FOR_BACKEND, ProjectRoles, backend_id, roles_for
+from moorage.keystone.roles.record import recorded_groups
 from moorage.keystone.roles.state import GROUP_NOT_FOUND, ROLE_REFUSED, Obstacle, Projects
 from moorage.keystone.types.backend import KeystoneIdentityBackend, ProjectRolesStatus
 from moorage.keystone.types.project import KIND as PROJECT
 from moorage.runtime.spec import Caches
-
-from .record import recorded_groups
 
 _MAX_LOCAL_GROUP_NAME: Final = 64
 """The width of the column in Keystone's database."""

@@ -8,11 +8,11 @@ from moorage.core.meta import JsonObject
 from moorage.keystone.backend.reconcile.state import BackendState
 from moorage.keystone.roles.assignments import Assignment
 from moorage.keystone.roles.project_roles import REQUEST_FAILED, WAITING_FOR_BACKEND, ProjectRoles
+from moorage.keystone.roles.record import grant_of, undeclared
 from moorage.keystone.roles.state import Entry, Obstacle
 from moorage.keystone.types.backend import ProjectRolesStatus
 
 from .project_entries import stored_verdict
-from .record import grant_of, undeclared
 from .typos import held_removals, text_of
 
 

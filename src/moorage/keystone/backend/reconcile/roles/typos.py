@@ -9,10 +9,10 @@ from moorage.core.listing import join_limited
 from moorage.keystone.backend_settings.causes import SUSPECTED_TYPO
 from moorage.keystone.delivery.records.accepted import accepted_backend
 from moorage.keystone.roles.assignments import Assignment, assignments_of, differences
+from moorage.keystone.roles.record import assigned, retained, undeclared, unresolved_assignments
 from moorage.keystone.roles.state import Entry
 
 from .ownership import claims_all_roles
-from .record import assigned, retained, undeclared, unresolved_assignments
 
 if TYPE_CHECKING:
     from moorage.keystone.backend.reconcile.state import BackendState
