@@ -2,6 +2,7 @@
 
 import ast
 import re
+import tomllib
 from importlib.machinery import PathFinder
 from pathlib import Path
 
@@ -29,3 +30,17 @@ def test_no_test_module_is_imported():
             if re.search(r"[\s.]test_(?!utils\b)", line):  # aiohttp.test_utils is a library
                 importers.append(f"{path}: {line}")
     assert importers == []
+
+
+def test_ruffs_settings_for_single_files_name_existing_files():
+    """A moved file would silently lose its setting, such as the older Python that it must support."""
+    root = SOURCE.parent.parent
+    ruff = tomllib.loads((root / "pyproject.toml").read_text())["tool"]["ruff"]
+    patterns = [*ruff["per-file-target-version"], *ruff["lint"]["per-file-ignores"]]
+
+    assert [name for pattern in patterns for name in _alternatives(pattern) if not any(root.glob(name))] == []
+
+
+def _alternatives(pattern):
+    match = re.fullmatch(r"(.*)\{(.*)\}(.*)", pattern)
+    return [f"{match[1]}{choice}{match[3]}" for choice in match[2].split(",")] if match else [pattern]

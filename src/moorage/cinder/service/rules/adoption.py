@@ -9,7 +9,7 @@ from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.names import SCHEDULER
 from moorage.cinder.workload.pods import with_defaults
 from moorage.core.conditions import find
-from moorage.core.holds import requested_force
+from moorage.core.holds import requested_force  # noqa: TID251 - the Job judges the force
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Stalled, Waiting
 from moorage.openstack.adoption.decide import DatabaseCheck

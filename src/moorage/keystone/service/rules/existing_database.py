@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from moorage.core.conditions import find
-from moorage.core.holds import requested_force
+from moorage.core.holds import requested_force  # noqa: TID251 - the Job judges the force
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Stalled, Waiting
 from moorage.core.secret import SecretText
