@@ -10,7 +10,7 @@ from moorage.app.offline.lint import lint_files
 from moorage.cinder.service.storage.backup_target import backup_target
 from moorage.cinder.service.validation.combinations import find_warnings
 from moorage.cinder.types.service import KIND
-from moorage.cinder.workload import memory
+from moorage.cinder.workload import concurrency
 
 MIB = 2**20
 MINIMAL = plain(CASES / "cinder-service" / "admission" / "00-minimal" / "given.yaml")["object"]
@@ -33,7 +33,7 @@ def target(type_="RBD", **spec):
 
 def defaults(service, backend):
     parsed = KIND.parse(service)
-    return memory.backup_defaults(parsed, backup_target(parsed, [backend]).all_options)
+    return concurrency.backup_defaults(parsed, backup_target(parsed, [backend]).all_options)
 
 
 def warned_fields(*resources):
@@ -93,5 +93,5 @@ def test_default_is_the_highest_number_without_a_warning(limit, file_mib, type_)
 def test_conversions_follow_the_limit(limit, values, warnings):
     parsed = KIND.parse(cinder(limit))
 
-    assert [variable["value"] for variable in memory.conversions_env(parsed)] == values
-    assert len([*memory.conversion_warnings(parsed)]) == warnings
+    assert [variable["value"] for variable in concurrency.conversions_env(parsed)] == values
+    assert len([*concurrency.conversion_warnings(parsed)]) == warnings

@@ -10,7 +10,7 @@ from moorage.delegation.grants.trusts import parse_reference
 from moorage.delegation.spiffe.ids import parse_id
 from moorage.delegation.tokens.request import Form, parse_token_request
 from moorage.delegation.tokens.signing import claimed_domain
-from moorage.delegation.workloads.issuers import parse_key_set
+from moorage.delegation.workloads.issuer_keys import parse_key_set
 from moorage.delegation.workloads.keys import is_signed_by
 from moorage.delegation.workloads.models import PublicKey, WorkloadId
 from moorage.delegation.workloads.tokens import parse_token

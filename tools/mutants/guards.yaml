@@ -14,7 +14,7 @@ moorage/keystone/backend/rollout/ldap_comparison.py:
   tests: [tests/keystone/backend/rollout/test_ldap_comparison.py]
 moorage/openstack/scripts/access_change.py:
   tests: [tests/keystone/backend/rollout/test_access_change.py]
-moorage/keystone/backend_settings/compare/ldap_options.py:
+moorage/keystone/backend_settings/compare/ldap_lost_lines.py:
   tests: [tests/keystone/backend_settings/test_edit_warnings.py, tests/keystone/backend/rollout/test_ldap_removals.py,
     tests/keystone/backend_settings/test_ldap_defaults.py]
 moorage/keystone/backend_settings/ldap/defaults.py:
@@ -69,7 +69,7 @@ moorage/keystone/backend/reconcile/federation/retention.py:
   tests: [tests/keystone/backend/reconcile/test_retention.py]
 moorage/keystone/backend/reconcile/federation/apply_retention.py:
   tests: [tests/keystone/backend/reconcile/test_retention.py, tests/keystone/state/test_deployed.py]
-moorage/keystone/backend/reconcile/federation/apply_users.py:
+moorage/keystone/backend/reconcile/federation/lock_users.py:
   tests: [tests/keystone/backend/reconcile/test_retention.py]
   functions: [_own_users, find_leavers, withdraw, restore]
 moorage/keystone/service/in_effect/lost_federation.py:
@@ -532,7 +532,9 @@ moorage/pocketid/oidcclient/credentials/secrets.py:
     - reason: It only adds the secret in use, which the caller keeps anyway.
       mutants:
         - "_redundant: recorded = living[:last + 1] -> recorded = living[:last + 2]"
-moorage/pocketid/oidcclient/credentials/rotation.py:
+moorage/pocketid/oidcclient/credentials/retirement.py:
+  tests: [tests/pocketid/oidcclient/test_secret_rules.py, tests/pocketid/oidcclient/test_secrets.py]
+moorage/pocketid/oidcclient/credentials/rotation_schedule.py:
   tests: [tests/pocketid/oidcclient/test_rotation.py]
 
 # Whether a project is empty, and which limits it keeps

@@ -30,7 +30,7 @@ from .store.deferred import DeferredStore, is_outage
 from .store.opening import location, open_store
 from .tokens.keys import KeyRepository
 from .tokens.revocation_list import RevocationList
-from .workloads.issuers import IssuerKeys
+from .workloads.issuer_keys import IssuerKeys
 from .writability import Writability
 
 

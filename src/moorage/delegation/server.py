@@ -32,7 +32,7 @@ from .maintenance import maintain_periodically
 from .protections import missing_protections
 from .spiffe.tls import ServerTls
 from .store.deferred import remember_settings
-from .workloads.checks import check_workloads
+from .workloads.settings_check import check_workloads
 
 _MAX_HEADER_BYTES: Final = 16 * 1024
 _log = structlog.get_logger(__name__)

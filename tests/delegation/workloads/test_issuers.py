@@ -9,7 +9,7 @@ from tests.delegation.workloads.harness import Issuer, create_grant, grant, gran
 
 from moorage.core.errors import ExternalError
 from moorage.delegation.protections import missing_protections
-from moorage.delegation.workloads.checks import check_workloads
+from moorage.delegation.workloads.settings_check import check_workloads
 
 IDS = {"repository_id": "74", "repository_owner_id": "65"}
 SUBJECT = "repo:octo-org@65/octo-repo@74:ref:refs/heads/main"

@@ -19,7 +19,7 @@ from moorage.delegation.config import load_config
 from moorage.delegation.context import open_context
 from moorage.delegation.maintenance import maintain
 from moorage.delegation.server import run, serve
-from moorage.delegation.workloads.checks import check_workloads
+from moorage.delegation.workloads.settings_check import check_workloads
 
 ISSUER = {"url": "https://ci.test", "jwks_uri": "https://ci.test/keys"}
 

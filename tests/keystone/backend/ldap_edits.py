@@ -3,7 +3,7 @@
 from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER
 
 from moorage.apiserver.patch import merge_patch
-from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit
+from moorage.keystone.backend_settings.compare.ldap_lost_lines import OptionsEdit
 from moorage.keystone.backend_settings.ldap.variant import OPTIONS, BindCredentials, section
 from moorage.keystone.types.backend import Spec
 

@@ -7,7 +7,7 @@ from tests.keystone.backend.ldap_edits import ldap_spec, options_edit
 from tests.keystone.external import federated
 from tests.real.directory import CORP
 
-from moorage.keystone.backend_settings.compare.ldap_options import access_warnings
+from moorage.keystone.backend_settings.compare.ldap_lost_lines import access_warnings
 from moorage.keystone.backend_settings.compare.lost_lines import scope_warnings
 from moorage.keystone.backend_settings.ldap.disabled_accounts import ACCOUNT_LOCK
 from moorage.keystone.backend_settings.mappings.rule_edits import rule_edit_warnings

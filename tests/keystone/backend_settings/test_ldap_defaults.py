@@ -10,7 +10,7 @@ from moorage.keystone.backend.clients.ldap.result import ProbeResult
 from moorage.keystone.backend.rollout import identity_gate
 from moorage.keystone.backend.rollout.ldap_detection import awaits_record, detected
 from moorage.keystone.backend.rollout.reverts import options_edit
-from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit, section_of
+from moorage.keystone.backend_settings.compare.ldap_lost_lines import OptionsEdit, section_of
 from moorage.keystone.backend_settings.ldap.defaults import connection_defaults
 from moorage.keystone.backend_settings.ldap.disabled_accounts import (
     ACCOUNT_CONTROL,

@@ -18,7 +18,7 @@ from tests.real.delegation.cloud import Cloud
 from tests.real.dirsrv import dirsrv
 from tests.real.samba import Samba, samba
 
-from moorage.keystone.backend_settings.compare.ldap_options import section_of
+from moorage.keystone.backend_settings.compare.ldap_lost_lines import section_of
 from moorage.keystone.inspection.reader import Reader
 from moorage.keystone.types.backend import Spec
 

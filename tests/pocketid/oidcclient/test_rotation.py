@@ -9,9 +9,9 @@ from hypothesis import strategies as st
 
 from moorage.core import cron
 from moorage.core.cron import EPOCH, read
-from moorage.pocketid.oidcclient.credentials import rotation as rotations
+from moorage.pocketid.oidcclient.credentials import rotation_schedule as rotations
 from moorage.pocketid.oidcclient.credentials.render import History
-from moorage.pocketid.oidcclient.credentials.rotation import Deferral, Deferred, NotDue, Rotate, Spacing, due
+from moorage.pocketid.oidcclient.credentials.rotation_schedule import Deferral, Deferred, NotDue, Rotate, Spacing, due
 from moorage.pocketid.oidcclient.credentials.secrets import Trigger
 from moorage.pocketid.types.client_secret import Rotation
 

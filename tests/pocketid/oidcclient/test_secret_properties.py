@@ -10,7 +10,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from moorage.core.secret import SecretText
-from moorage.pocketid.oidcclient.credentials.rotation import NotDue, Rotate
+from moorage.pocketid.oidcclient.credentials.rotation_schedule import NotDue, Rotate
 from moorage.pocketid.oidcclient.credentials.secrets import Blocked
 from moorage.pocketid.oidcclient.credentials.state import Mode, Secrets
 

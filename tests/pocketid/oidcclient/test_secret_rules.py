@@ -7,6 +7,7 @@ import pytest
 
 from moorage.core.secret import SecretText
 from moorage.pocketid.oidcclient.credentials import secrets as plans
+from moorage.pocketid.oidcclient.credentials.retirement import retirement_plan, retirements
 from moorage.pocketid.oidcclient.credentials.secrets import (
     Blocked,
     Delete,
@@ -230,8 +231,8 @@ def test_secrets_without_a_prefix_do_not_collide():
 def test_overlap_belongs_to_secrets_that_precede_the_current_one():
     twin = row("twin", "tttt", 30)
 
-    assert plans.retirements(MINE, [OLD, MINE, LAST], HOUR) == {"old": MINE.created_at + HOUR, "last": LAST.created_at}
-    assert plans.retirement_plan(MINE, [twin, MINE], HOUR, NOW) is None
+    assert retirements(MINE, [OLD, MINE, LAST], HOUR) == {"old": MINE.created_at + HOUR, "last": LAST.created_at}
+    assert retirement_plan(MINE, [twin, MINE], HOUR, NOW) is None
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ import pytest
 
 from moorage.core.secret import SecretText
 from moorage.pocketid.oidcclient.credentials.regeneration import ignored_request
-from moorage.pocketid.oidcclient.credentials.rotation import Deferral, Deferred, Rotate
+from moorage.pocketid.oidcclient.credentials.rotation_schedule import Deferral, Deferred, Rotate
 from moorage.pocketid.oidcclient.credentials.secrets import Blocked, Delete, NewSecret, Retired, Trigger
 from moorage.pocketid.oidcclient.credentials.state import Mode, Secrets, mode_of, stores
 from moorage.pocketid.oidcclient.credentials.status import summary

@@ -6,6 +6,7 @@ import pytest
 
 from moorage.core.secret import SecretText
 from moorage.pocketid.oidcclient.credentials import secrets as plans
+from moorage.pocketid.oidcclient.credentials.retirement import retirement_plan
 from moorage.pocketid.oidcclient.credentials.secrets import Blocked, Delete, Discard, NewSecret, Retired, Trigger
 from moorage.pocketid.rest.models import CreatedSecret
 
@@ -73,17 +74,15 @@ def test_new_secret_with_an_active_secrets_prefix_is_discarded() -> None:
 def test_retirement_takes_all_but_the_current_one_oldest_first() -> None:
     current = row("mine", "abcd", 10)
     held = [row("foreign", "zzzz", 1), current, row("old", "", 300), row("gone", "abcd", 200, expired=True)]
-    assert plans.retirement_plan(current, held, timedelta(0), NOW) == Delete(
-        ("old", "gone", "foreign"), Retired.SUPERSEDED
-    )
-    assert plans.retirement_plan(current, [current], timedelta(0), NOW) is None
+    assert retirement_plan(current, held, timedelta(0), NOW) == Delete(("old", "gone", "foreign"), Retired.SUPERSEDED)
+    assert retirement_plan(current, [current], timedelta(0), NOW) is None
 
 
 @pytest.mark.case("PIDS10")
 @pytest.mark.parametrize(("late", "retires"), [(timedelta(microseconds=-1), False), (timedelta(0), True), (HOUR, True)])
 def test_the_overlap_counts_from_the_creation_of_the_current_one(late: timedelta, retires: bool) -> None:
     current = row("mine", "abcd", 0)
-    plan = plans.retirement_plan(current, [row("old", "wxyz", 9999), current], HOUR, NOW + HOUR + late)
+    plan = retirement_plan(current, [row("old", "wxyz", 9999), current], HOUR, NOW + HOUR + late)
     assert (plan is not None) == retires
 
 
@@ -91,21 +90,21 @@ def test_the_overlap_counts_from_the_creation_of_the_current_one(late: timedelta
 def test_each_overlap_counts_from_its_own_replacement() -> None:
     """If the overlap equals the interval, each rotation retires the secret before the previous one."""
     held = [row("first", "aaaa", 125), row("second", "bbbb", 62), row("third", "cccc", 2)]
-    assert plans.retirement_plan(held[2], held, HOUR, NOW) == Delete(("first",), Retired.SUPERSEDED)
-    assert plans.retirement_plan(held[2], held, HOUR, NOW + HOUR) == Delete(("first", "second"), Retired.SUPERSEDED)
+    assert retirement_plan(held[2], held, HOUR, NOW) == Delete(("first",), Retired.SUPERSEDED)
+    assert retirement_plan(held[2], held, HOUR, NOW + HOUR) == Delete(("first", "second"), Retired.SUPERSEDED)
 
 
 @pytest.mark.case("PIDS9")
 def test_secret_newer_than_the_current_one_gets_no_overlap() -> None:
     held = [row("mine", "aaaa", 100), row("stray", "bbbb", -1)]
-    assert plans.retirement_plan(held[0], held, HOUR, NOW) == Delete(("stray",), Retired.SUPERSEDED)
+    assert retirement_plan(held[0], held, HOUR, NOW) == Delete(("stray",), Retired.SUPERSEDED)
 
 
 @pytest.mark.case("PIDX10")
 def test_zero_overlap_retires_immediately_despite_clock_skew() -> None:
     """The Date header has whole seconds, so a new secret's createdAt can appear to be in the future."""
     current = row("mine", "abcd", -5)
-    assert plans.retirement_plan(current, [row("old", "wxyz"), current], timedelta(0), NOW) is not None
+    assert retirement_plan(current, [row("old", "wxyz"), current], timedelta(0), NOW) is not None
 
 
 @pytest.mark.case("PIDS13")

@@ -10,7 +10,7 @@ from moorage.app.resources.triggers import annotate, reconcile_request, request_
 from moorage.app.systems import KINDS
 from moorage.core.errors import TransportError
 from moorage.core.meta import Key, is_terminating, key_of
-from moorage.keystone.backend_settings.compare.ldap_options import ACCESS_EVENTS
+from moorage.keystone.backend_settings.compare.ldap_lost_lines import ACCESS_EVENTS
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.kube.client import Client
 from moorage.kube.errors import Forbidden, NotFound

@@ -7,7 +7,7 @@ from moorage.cinder import ceph
 from moorage.cinder.types.backend import CinderBackend, Nfs
 from moorage.cinder.types.ceph import CephPool
 from moorage.cinder.types.service import GROUP, Cinder
-from moorage.cinder.workload import exports, memory, names, pods, scratch
+from moorage.cinder.workload import concurrency, exports, names, pods, scratch
 from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.monitor import (
     Export,
@@ -54,7 +54,7 @@ def volume_deployment(
     files = (f"{BACKEND_DIR}/backend.conf", f"{OVERLAY_DIR}/volume.conf")
 
     container = pods.rpc_container(instance, baseline, settings, "cinder-volume", files)
-    container["env"] += [ceph.CONNECT_TIMEOUT, *memory.conversions_env(cinder)]
+    container["env"] += [ceph.CONNECT_TIMEOUT, *concurrency.conversions_env(cinder)]
     has_guards = baseline.size_guards if backend.spec.type == "RBD" else baseline.nfs_guards
     if has_guards:
         container["command"][:1] = pods.script("run_volume.py")

@@ -10,7 +10,7 @@ from moorage.cinder.service.in_effect.image import path_fault
 from moorage.cinder.service.validation.edit_warnings import edit_warnings
 from moorage.cinder.types.service import KIND, PROFILE, Cinder
 from moorage.cinder.validation import check_addresses, check_ceph_pool
-from moorage.cinder.workload.memory import conversion_warnings
+from moorage.cinder.workload.concurrency import conversion_warnings
 from moorage.cinder.workload.pods import with_defaults
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject, text_at

@@ -18,9 +18,9 @@ from moorage.cinder.service.rules.connections import database_tested
 from moorage.cinder.service.state import CinderState
 from moorage.cinder.service.validation.combinations import backup_export_warnings, migration_warnings
 from moorage.cinder.types.service import MAX_VOLUME_SERVICES
+from moorage.cinder.workload.concurrency import backup_warnings
 from moorage.cinder.workload.diagnosis import DIAGNOSES
 from moorage.cinder.workload.findings import summarize
-from moorage.cinder.workload.memory import backup_warnings
 from moorage.cinder.workload.storage_check import HELD_BACK, HOLD_REASONS
 from moorage.core.conditions import Condition, false, find, true
 from moorage.core.edits import CHANGE_HELD_BACK

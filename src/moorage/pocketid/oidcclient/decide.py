@@ -11,7 +11,7 @@ from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.runtime.spec import Finalized
 
 from .credentials.decide import SECRET_RULES
-from .credentials.rotation import Deferred, NotDue
+from .credentials.rotation_schedule import Deferred, NotDue
 from .credentials.steps import next_retirement
 from .decide_deletion import DELETION_RULES
 from .decide_withdrawn import WITHDRAWN_PARTS

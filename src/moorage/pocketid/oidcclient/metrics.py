@@ -11,7 +11,7 @@ from moorage.pocketid.metrics import PREFIX
 from moorage.pocketid.types.oidcclient import KIND
 from moorage.runtime.series import Labels, Series
 
-from .credentials.rotation import Deferral, opening, past_time
+from .credentials.rotation_schedule import Deferral, opening, past_time
 from .credentials.secrets import Retired, Trigger
 from .registration.authorization import adopts
 from .state import ClientState

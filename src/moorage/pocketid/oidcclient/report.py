@@ -21,7 +21,7 @@ from moorage.schema.model import Model
 
 from .credentials.decide import render_inputs
 from .credentials.render import recorded
-from .credentials.rotation import Deferred, past_time
+from .credentials.rotation_schedule import Deferred, past_time
 from .credentials.state import Mode, Secrets
 from .credentials.status import status_mark, summary
 from .decide import first_fault

@@ -19,7 +19,7 @@ from tests.real.relay import Relay
 from moorage.keystone.backend.clients.ldap.estimate import estimate
 from moorage.keystone.backend.clients.ldap.target import target_of
 from moorage.keystone.backend.rollout.ldap_trial import script_files
-from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit
+from moorage.keystone.backend_settings.compare.ldap_lost_lines import OptionsEdit
 from moorage.keystone.backend_settings.ldap.disabled_accounts import EVERYONE_ENABLED
 from moorage.keystone.service.rules.directory_trials import SCRIPTS
 from moorage.openstack.scripts.access_change import AccessChange, change_of

@@ -11,7 +11,7 @@ from moorage.cinder.service.storage.access import MountedFiles, storage_access
 from moorage.cinder.service.storage.attached import AttachedBackend
 from moorage.cinder.service.storage.backup_target import BackupTarget
 from moorage.cinder.types.service import GROUP, Cinder
-from moorage.cinder.workload import exports, memory, pods
+from moorage.cinder.workload import concurrency, exports, pods
 from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.monitor import Export, monitor_container, service_probes
 from moorage.cinder.workload.names import BACKUP
@@ -67,7 +67,7 @@ def backup_files(
         )
         return Stalled("ConfigError", "; ".join(listed))
 
-    defaults = _REPORT_SOON | memory.backup_defaults(cinder, target.all_options)
+    defaults = _REPORT_SOON | concurrency.backup_defaults(cinder, target.all_options)
     try:
         files = {CONFIG_FILE: render_ini({"DEFAULT": defaults | target.all_options})}
     except UnsafeValue as error:
@@ -112,7 +112,7 @@ def backup_deployment(
 
     container = pods.rpc_container(instance, baseline, settings, "cinder-backup", [f"{_CONFIG_DIR}/{CONFIG_FILE}"])
     container["command"][:1] = pods.script("run_backup.py")
-    container["env"] += [ceph.CONNECT_TIMEOUT, *memory.backup_env(target.all_options)]
+    container["env"] += [ceph.CONNECT_TIMEOUT, *concurrency.backup_env(target.all_options)]
     container |= service_probes(stale)
     container["readinessProbe"]["successThreshold"] = 4  # long enough for the second report to the scheduler
 

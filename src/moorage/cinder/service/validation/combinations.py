@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 
 from moorage.cinder.service.storage.backup_target import backup_target
 from moorage.cinder.types.service import KIND
-from moorage.cinder.workload.memory import backup_warnings
+from moorage.cinder.workload.concurrency import backup_warnings
 from moorage.core.meta import JsonObject, Key, key_of, text_at
 from moorage.schema.review import Remark
 

@@ -6,7 +6,7 @@ from moorage.core.digest import content_hash, json_digest
 from moorage.core.holds import unless_forced, untested
 from moorage.keystone.backend.clients.ldap.result import ProbeResult
 from moorage.keystone.backend.clients.ldap.target import Target, target_of
-from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit
+from moorage.keystone.backend_settings.compare.ldap_lost_lines import OptionsEdit
 from moorage.keystone.backend_settings.ldap.defaults import completed_options
 from moorage.keystone.backend_settings.ldap.variant import conf_key, credentials
 from moorage.keystone.backend_settings.render import Projection, project

@@ -13,7 +13,7 @@ from moorage.core.health import PROBE_AT
 from moorage.core.holds import unless_forced
 from moorage.keystone.backend_settings import causes
 from moorage.keystone.backend_settings.compare.effects import Effect, enables_everyone
-from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit, path_of
+from moorage.keystone.backend_settings.compare.ldap_lost_lines import OptionsEdit, path_of
 from moorage.keystone.backend_settings.ldap.disabled_accounts import EVERYONE_ENABLED, enabled_options
 from moorage.keystone.delivery.records.accepted import with_fields
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec

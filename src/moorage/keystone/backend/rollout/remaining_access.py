@@ -8,7 +8,7 @@ from moorage.core.meta import JsonObject
 from moorage.keystone.backend_settings import causes
 from moorage.keystone.backend_settings.compare.edits import changed_fields
 from moorage.keystone.backend_settings.compare.effects import Effect, of_rules
-from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit, path_of
+from moorage.keystone.backend_settings.compare.ldap_lost_lines import OptionsEdit, path_of
 from moorage.keystone.backend_settings.ldap.disabled_accounts import ENABLED_PREFIX
 from moorage.keystone.delivery.records.accepted import accepted_backend
 from moorage.keystone.mapping.rules import keystone_rules, value_entries

@@ -9,7 +9,7 @@ from typing import Final
 
 from moorage.core.digest import json_digest
 from moorage.core.timestamps import format_timestamp
-from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit, search_of
+from moorage.keystone.backend_settings.compare.ldap_lost_lines import OptionsEdit, search_of
 from moorage.keystone.backend_settings.ldap.disabled_accounts import uses_enabled_defaults
 from moorage.keystone.delivery.records.accepted import accepted_backend
 from moorage.keystone.roles.project_roles import groups_in_use

@@ -23,7 +23,7 @@ from moorage.pocketid.types.oidcclient import REGENERATE, ROTATE
 
 from . import regeneration, render
 from .fingerprint import SecretFingerprint
-from .rotation import Deferral, Deferred, forward, past_time
+from .rotation_schedule import Deferral, Deferred, forward, past_time
 from .secrets import Blocked, Delete, Discard, Generate, Push, Store, Trigger
 from .state import Mode, Secrets, mode_of
 from .steps import step, trigger

@@ -13,7 +13,7 @@ from moorage.pocketid.types.client_status import ClientSecretMark
 from . import regeneration
 from .fingerprint import SecretFingerprint
 from .render import History, stored
-from .rotation import ZERO, Verdict, anchor_of, due, spacing_of, span_of
+from .rotation_schedule import ZERO, Verdict, anchor_of, due, spacing_of, span_of
 from .secrets import fits_prefix, has_prefix_of, is_active, newest, present
 from .state import Mode, Secrets, mode_of, stores
 

@@ -18,7 +18,7 @@ from moorage.runtime.context import ReconcileContext
 
 from .observe import rotation_of
 from .render import SCHEDULED_AT, stored
-from .rotation import Rotate, Spacing, anchor_of, due, past_time
+from .rotation_schedule import Rotate, Spacing, anchor_of, due, past_time
 from .state import Mode, mode_of
 
 

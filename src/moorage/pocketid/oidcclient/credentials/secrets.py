@@ -1,4 +1,4 @@
-"""Match values to the server's secrets, and choose which secrets to delete.
+"""Match values to the server's secrets, and make room for a new one.
 
 The server reveals only a short prefix, or none for a secret migrated by an upgrade. Ambiguous secrets are left
 alone unless the status records an ID.
@@ -6,9 +6,8 @@ alone unless the status records an ID.
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from datetime import datetime, timedelta
+from datetime import datetime
 from enum import StrEnum
-from itertools import pairwise
 from typing import Final
 
 from moorage.core.secret import SecretText
@@ -16,7 +15,6 @@ from moorage.pocketid.rest.models import SECRET_CAP, ClientSecret, CreatedSecret
 
 MIN_LENGTH: Final = 16
 GENERATE_ATTEMPTS: Final = 3
-_ZERO: Final = timedelta(0)
 
 
 class Trigger(StrEnum):
@@ -193,36 +191,6 @@ def _redundant(rows: ServerSecrets, in_use_id: str, now: datetime) -> list[str]:
     threes = zip(recorded, recorded[1:], recorded[2:], strict=False)
     alike = [row.id for before, row, after in threes if before.prefix == row.prefix == after.prefix != ""]
     return [*(row.id for row in rows if row not in living), *reversed(alike)]
-
-
-def retirement_plan(
-    current: ClientSecret, server_secrets: ServerSecrets, overlap: timedelta, now: datetime
-) -> Delete | None:
-    """Delete superseded secrets whose overlap has passed by the server's clock.
-
-    Without an overlap, and for secrets newer than the current one, the clock is ignored.
-    """
-    times = retirements(current, server_secrets, overlap)
-    at_once = overlap <= _ZERO
-    ids = tuple(
-        secret.id
-        for secret in oldest_first(server_secrets)
-        if secret.id != current.id and (at_once or secret.created_at > current.created_at or now >= times[secret.id])
-    )
-    return Delete(ids, Retired.SUPERSEDED) if ids else None
-
-
-def retirements(current: ClientSecret, server_secrets: ServerSecrets, overlap: timedelta) -> dict[str, datetime]:
-    """Return the earliest deletion time of each secret except the current one.
-
-    An overlap starts when the next secret was created. Counting from the current one would restart it at every rotation
-    and accumulate secrets. Secrets newer than the current one were never stored and get no overlap.
-    """
-    rows = oldest_first(server_secrets)
-    at = next((index for index, secret in enumerate(rows) if secret.id == current.id), len(rows))
-    span = max(overlap, _ZERO)
-    before = {secret.id: successor.created_at + span for secret, successor in pairwise(rows[: at + 1])}
-    return before | {secret.id: secret.created_at for secret in rows[at + 1 :]}
 
 
 def oldest_first(server_secrets: ServerSecrets) -> list[ClientSecret]:

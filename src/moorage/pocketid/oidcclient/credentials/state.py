@@ -10,7 +10,7 @@ from moorage.core.secret import SecretText
 from moorage.pocketid.rest.models import ClientSecret
 from moorage.pocketid.types.oidcclient import PocketIDOIDCClient
 
-from .rotation import ZERO, Deferred, NotDue, Verdict
+from .rotation_schedule import ZERO, Deferred, NotDue, Verdict
 from .secrets import NewSecret, Trigger, is_active, resolve
 
 

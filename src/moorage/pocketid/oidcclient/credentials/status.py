@@ -9,7 +9,8 @@ from moorage.pocketid.rest.models import ClientSecret
 from moorage.pocketid.types.client_status import ClientSecretMark, SecretStatus
 
 from .fingerprint import SecretFingerprint
-from .secrets import NewSecret, is_active, oldest_first, retirements
+from .retirement import retirements
+from .secrets import NewSecret, is_active, oldest_first
 from .state import Mode, Secrets
 
 GENERATED_LENGTH: Final = 32

@@ -10,7 +10,8 @@ from datetime import datetime
 
 from moorage.core.secret import SecretText
 
-from .rotation import ZERO, Rotate
+from .retirement import retirement_plan, retirements
+from .rotation_schedule import ZERO, Rotate
 from .secrets import (
     GENERATE_ATTEMPTS,
     Blocked,
@@ -26,8 +27,6 @@ from .secrets import (
     could_hold,
     oldest_first,
     present,
-    retirement_plan,
-    retirements,
 )
 from .state import Mode, Secrets
 

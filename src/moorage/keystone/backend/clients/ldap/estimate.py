@@ -13,7 +13,7 @@ from ldap3.core import results
 from ldap3.core.exceptions import LDAPException
 
 from moorage.keystone.backend_settings.compare.effects import Effect
-from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit
+from moorage.keystone.backend_settings.compare.ldap_lost_lines import OptionsEdit
 from moorage.keystone.backend_settings.ldap.stored import effective_options
 from moorage.keystone.types.federation import MAX_GROUPS
 from moorage.openstack.scripts.access_change import Person, Samples

@@ -19,7 +19,7 @@ from moorage.openstack.identity.errors import NotConnected, ProxyError, Refused,
 from moorage.openstack.identity.federation_models import IdentityProvider, MappingRules
 from moorage.runtime.spec import Event
 
-from . import apply_retention, apply_users
+from . import apply_retention, lock_users
 from .observe_objects import remote_id_owner
 from .plans import (
     CreateGroups,
@@ -242,7 +242,7 @@ async def _delete(
     match plan:
         case DeleteProtocol(provider, id):
             # After a rename, a user may already belong to the new provider too.
-            events = await apply_users.delete(state, identity, provider, id) if state.terminating else []
+            events = await lock_users.delete(state, identity, provider, id) if state.terminating else []
             there = await _delete_if_present(identity.federation.delete_protocol(provider, id))
             return _updated(
                 state,

@@ -11,7 +11,7 @@ from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.federation_models import IdentityProvider
 from moorage.runtime.spec import Event
 
-from . import apply_users
+from . import lock_users
 from .plans import ResumeProvider, RetainProvider, UpdateProvider
 from .retention import retention_by
 from .state import FederationState
@@ -36,9 +36,9 @@ async def retain(
             await delete_record(identity, record)
             records.remove(record)
 
-    leavers = await apply_users.find_leavers(state, identity, plan.id, plan.protocols)
-    events = await apply_users.lock(identity, leavers.users)
-    events += await apply_users.withdraw(identity, leavers, _withdrawal(state, provider), records)
+    leavers = await lock_users.find_leavers(state, identity, plan.id, plan.protocols)
+    events = await lock_users.lock(identity, leavers.users)
+    events += await lock_users.withdraw(identity, leavers, _withdrawal(state, provider), records)
 
     changes: dict[str, Any] = {"remote_ids": list(plan.remote_ids)} if plan.remote_ids else {}
     serves_anyone = not plan.remote_ids or bool(leavers.spared)
@@ -61,9 +61,9 @@ async def resume(
     provider = _provider(state, plan.id)
     protocols = [item.id for item in state.objects.protocols[plan.id]]
 
-    users = await apply_users.created_users(state, identity, plan.id, protocols)
-    events = await apply_users.restore(identity, users, await read_records(identity, provider.id, provider.domain_id))
-    events += await apply_users.unlock(identity, users)
+    users = await lock_users.created_users(state, identity, plan.id, protocols)
+    events = await lock_users.restore(identity, users, await read_records(identity, provider.id, provider.domain_id))
+    events += await lock_users.unlock(identity, users)
 
     changes: dict[str, Any] = {"description": plan.description}
     retention = markers.retention_of(provider)
@@ -76,14 +76,14 @@ async def withdraw_roles(state: FederationState, identity: Identity) -> list[Eve
     desired = state.desired_objects
     withdrawal = _withdrawal(state, _provider(state, desired.provider))
 
-    leavers = await apply_users.find_leavers(state, identity, desired.provider, [desired.protocol])
-    return await apply_users.withdraw(identity, leavers, withdrawal, await _records(state, identity, withdrawal.source))
+    leavers = await lock_users.find_leavers(state, identity, desired.provider, [desired.protocol])
+    return await lock_users.withdraw(identity, leavers, withdrawal, await _records(state, identity, withdrawal.source))
 
 
 async def restore_roles(state: FederationState, identity: Identity) -> list[Event]:
     desired = state.desired_objects
-    users = await apply_users.created_users(state, identity, desired.provider, [desired.protocol])
-    return await apply_users.restore(identity, users, await restorable_records(state, identity))
+    users = await lock_users.created_users(state, identity, desired.provider, [desired.protocol])
+    return await lock_users.restore(identity, users, await restorable_records(state, identity))
 
 
 async def restorable_records(state: FederationState, identity: Identity) -> list[Record]:

@@ -12,7 +12,7 @@ from moorage.core.holds import untested
 from moorage.keystone.backend.clients.ldap.connection import ConnectionFailed
 from moorage.keystone.backend.clients.ldap.estimate import excluded_users
 from moorage.keystone.backend.rollout.ldap_detection import detected, recorded
-from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit, section_of
+from moorage.keystone.backend_settings.compare.ldap_lost_lines import OptionsEdit, section_of
 from moorage.keystone.backend_settings.ldap import api_config
 from moorage.keystone.backend_settings.ldap.disabled_accounts import (
     EVERYONE_ENABLED,

@@ -9,7 +9,7 @@ from moorage.core.outcome import Waiting
 from moorage.keystone.backend.clients.ldap.result import DIRECTORY_CHECK
 from moorage.keystone.backend.reconcile.ldap.state import DirectoryState
 from moorage.keystone.backend.reconcile.rule import POLL, RuleResult
-from moorage.keystone.backend_settings.compare.ldap_options import path_of, search_options, section_of
+from moorage.keystone.backend_settings.compare.ldap_lost_lines import path_of, search_options, section_of
 from moorage.keystone.backend_settings.ldap.disabled_accounts import ENABLED_PREFIX
 from moorage.keystone.types.backend import InstalledFile
 from moorage.keystone.types.external import KOLLA_STEPS

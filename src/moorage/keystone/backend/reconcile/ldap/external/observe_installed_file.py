@@ -15,7 +15,7 @@ from moorage.keystone.backend.clients.ldap.estimate import estimate
 from moorage.keystone.backend.reconcile.ldap.state import DirectoryState
 from moorage.keystone.backend.reconcile.ldap.users import groups_of
 from moorage.keystone.backend_settings.compare.effects import Effect
-from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit, search_options, section_of
+from moorage.keystone.backend_settings.compare.ldap_lost_lines import OptionsEdit, search_options, section_of
 from moorage.keystone.backend_settings.ldap.disabled_accounts import EVERYONE_ENABLED, uses_enabled_defaults
 from moorage.keystone.delivery.records.accepted import accepted_backend
 from moorage.keystone.types.backend import InstalledFile, Leaver

@@ -12,7 +12,7 @@ from typing import Final
 from moorage.keystone.backend.reconcile.ldap.user_sample import sample_users
 from moorage.keystone.backend.reconcile.ldap.users import DIRECTORY_ERRORS, groups_of
 from moorage.keystone.backend_settings.compare.effects import Effect
-from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit
+from moorage.keystone.backend_settings.compare.ldap_lost_lines import OptionsEdit
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import (
     Forbidden,

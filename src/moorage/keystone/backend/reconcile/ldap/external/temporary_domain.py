@@ -16,7 +16,7 @@ from moorage.keystone.backend.reconcile.ldap.state import DirectoryState
 from moorage.keystone.backend.reconcile.ldap.users import ANY_NAME, DIRECTORY_ERRORS, find_member, find_user
 from moorage.keystone.backend.reconcile.state import domain_id_of
 from moorage.keystone.backend.rollout.reverts import options_edit
-from moorage.keystone.backend_settings.compare.ldap_options import OptionsEdit
+from moorage.keystone.backend_settings.compare.ldap_lost_lines import OptionsEdit
 from moorage.keystone.backend_settings.ldap.api_config import section_of
 from moorage.keystone.backend_settings.ldap.defaults import TIMEOUT_OPTIONS
 from moorage.keystone.backend_settings.ldap.stored import effective_options
