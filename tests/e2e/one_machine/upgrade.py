@@ -6,6 +6,8 @@ import sys
 from tests.compatibility.releases import PREVIOUS
 from tests.e2e.cinder.deployment import release_in
 
+from moorage.demo.example_files import with_passwords
+
 
 class Upgrade:
     """Until `forward` is called, every `moorage` process of the test runs the previous release."""
@@ -16,6 +18,9 @@ class Upgrade:
         self._source = str(release / "src")
         self._backup = folder / "before-upgrade.tar.gz"
         self._monkeypatch = monkeypatch
+
+        for file in self.examples.rglob("*.yaml"):
+            file.write_text(with_passwords(file.read_text()))
 
         monkeypatch.setenv("PYTHONPATH", self._source)
 
