@@ -8,6 +8,8 @@
 moorage/core/holds.py:
   tests: [tests/core/test_holds.py]
   functions: [unless_forced, objections, held_change, first_hold, untested, requested_force]
+moorage/core/spent_force.py:
+  tests: [tests/core/test_spent_force.py]
 moorage/core/gate.py:
   tests: [tests/core/test_gate.py]
 moorage/keystone/backend/rollout/ldap_comparison.py:

@@ -15,6 +15,7 @@ from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
+from moorage.core.spent_force import force_annotations
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
@@ -64,7 +65,7 @@ def command(selection: Selection, revision: str | None, dry_run: bool, state: Pa
         obj = await read(client, named)
         forced = held_revision(obj)
         if not dry_run:
-            await annotate(client, named, obj, {FORCE_ROLLOUT: forced})
+            await annotate(client, named, obj, force_annotations(obj, forced))
         click.echo(f"{named.label}: revision {forced} {outcome}")
 
     def annotations(obj: JsonObject) -> dict[str, str]:

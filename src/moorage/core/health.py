@@ -47,6 +47,7 @@ class Check:
         next_command: what to run if the check does not pass. The default shows the resource's tree.
         may_lock: a password was refused, or may have been, so that frequent repeats could lock its account.
         retry_after: seconds for which the server has asked not to be probed again.
+        keeps_force: the user must remove the annotation that forced a change, to confirm a repair.
     """
 
     name: str
@@ -57,6 +58,7 @@ class Check:
     next_command: str = ""
     may_lock: bool = field(default=False, compare=False)
     retry_after: float | None = field(default=None, compare=False)
+    keeps_force: bool = field(default=False, compare=False)
 
     @property
     def passed(self) -> bool:

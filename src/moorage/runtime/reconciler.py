@@ -21,6 +21,7 @@ from moorage.core.meta import JsonObject, Key, Ref, is_terminating, key_of, ref_
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.pause import PAUSED, pause_message
 from moorage.core.reconcile_request import acknowledgement
+from moorage.core.spent_force import WITHOUT_FORCE, is_force_spent
 from moorage.core.timestamps import format_timestamp
 from moorage.kube.errors import ApiError, BadRequest, Conflict, Forbidden, Invalid, NotFound
 
@@ -312,7 +313,18 @@ class Reconciler:
         patch, stored = await self._write_status(obj, report, shared)
         events = (*report.events, *self._outdated(patch, stored), *await self._copy_status(shared, key))
         self._record_events(obj, events, changed=bool(patch) or writes.count > 0)
+        await self._end_spent_force(key, report)
         return decision
+
+    async def _end_spent_force(self, key: Key, report: Report) -> None:
+        """Remove a force that has done its job. After a conflict, the next reconcile judges it again."""
+        rt = self.spec.kind.resource
+        obj = self.ctx.cache.get(rt, key)
+        if obj is None or not is_force_spent(obj) or any(check.keeps_force for check in report.checks or ()):
+            return
+
+        metadata = {"resourceVersion": obj["metadata"]["resourceVersion"], "annotations": WITHOUT_FORCE}
+        await self.ctx.patch(rt, key, {"metadata": metadata})
 
     async def _with_latest_status(self, ctx: ReconcileContext, obj: JsonObject) -> JsonObject:
         """Replace a missing or older status with its copy."""

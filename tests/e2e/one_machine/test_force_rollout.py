@@ -6,10 +6,11 @@ import sqlite3
 
 import pytest
 from tests.e2e import example
-from tests.e2e.cloud import BACKEND, holds
+from tests.e2e.cloud import BACKEND, KEYSTONE, holds
 
-from moorage.core.edits import FORCE_ROLLOUT
+from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.health import health_of
+from moorage.core.meta import annotations_of
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
 
@@ -64,3 +65,49 @@ async def test_forced_user_ids_are_not_working_until_repaired(moorage_up, api):
 
     await edit({"metadata": {"annotations": {FORCE_ROLLOUT: None}}})
     await api.until(BACKEND, example.BACKEND, lambda obj: health_of(obj).verdict == "Working")
+
+
+async def test_forced_mistakes_are_held_again_when_they_return(moorage_up, api):
+    async def give(role):
+        groups = [{"name": "ship_crew", "roleAssignments": [{"role": role, "domain": True}]}]
+        await api.client.patch(BACKEND, api.key(example.BACKEND), {"spec": {"groups": groups}})
+
+    async def lock_out_after(attempts):
+        config = {"security_compliance": {"lockout_failure_attempts": attempts}} if attempts else None
+        await api.client.patch(KEYSTONE, api.key("keystone"), {"spec": {"extraConfig": config}})
+
+    async def login():
+        return (await api.login("fry", "fry", scope={"domain": {"name": "planetexpress"}})).status
+
+    async def force(kind, name):
+        await api.until(kind, name, held_change_of)
+        await asyncio.to_thread(moorage_up.run, "force-rollout", kind.kind, name, "-n", api.namespace)
+
+    def has_no_force(obj):
+        return holds("Ready")(obj) and FORCE_ROLLOUT not in annotations_of(obj)
+
+    await api.apply(example.manifests(moorage_up.directory))
+    await give("member")
+    await lock_out_after("5")
+    await api.until(KEYSTONE, "keystone", holds("Ready"))
+    await api.ready(example.BACKEND)
+
+    await give("membr")
+    await force(BACKEND, example.BACKEND)
+    await api.until(BACKEND, example.BACKEND, lambda obj: not held_change_of(obj))
+    assert await login() == 401
+
+    await give("member")
+    await api.until(BACKEND, example.BACKEND, has_no_force)
+    await give("membr")
+    await api.until(BACKEND, example.BACKEND, held_change_of)
+    assert await login() == 201
+
+    await lock_out_after(None)
+    await force(KEYSTONE, "keystone")
+    await api.until(KEYSTONE, "keystone", holds("Ready"))
+
+    await lock_out_after("5")
+    await api.until(KEYSTONE, "keystone", has_no_force)
+    await lock_out_after(None)
+    await api.until(KEYSTONE, "keystone", held_change_of)

@@ -12,6 +12,9 @@ UNREADABLE_OPTION: Final = "UnreadableOption"
 EDITS: Final = (UNSAFE_EDIT, UNREADABLE_OPTION)
 """The spec alone shows that it must not be served."""
 
+ID_CHANGE_FORCED: Final = "IDChangeForced"
+"""The health reason after a forced change of user IDs, until the user confirms the repair."""
+
 INPUT_PENDING: Final = "InputPending"
 UNUSABLE_SETTINGS: Final = "UnusableSettings"
 PROVIDER_REJECTS: Final = "ProviderRejects"

@@ -4,11 +4,12 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from moorage.core.health import Verdict
+from moorage.keystone.backend_settings.causes import ID_CHANGE_FORCED
 from moorage.keystone.types.backend import READY, KeystoneIdentityBackend
 
 from .facts import Access, Assignment, Facts
 from .sign_on.facts import SignOnFacts
-from .steps import Reason, Step, failed, passed, warning
+from .steps import Reason, Step, failed, passed, unknown, warning
 
 _SHOWN: Final = 5
 SEE_PLAN: Final = "See `moorage plan` with these manifests and their --state"
@@ -28,11 +29,15 @@ def backend_steps(
 
     With `has_newer_facts`, the later steps are more precise than a failing verdict, which is then only a warning.
     """
+    health = backend.status.health
+    if health and health.reason == ID_CHANGE_FORCED:
+        fix = "Check whether the login gets 409"
+        yield unknown("backend", Reason.ID_CHANGE_FORCED, health.message or "", fix)
+
     if not has_daemon:
         yield from _last_apply(backend)
         return
 
-    health = backend.status.health
     if health and is_failing(backend):
         message = f"the backend's health is Failing: {health.reason}: {health.message}"
         outcome = warning if has_newer_facts else failed

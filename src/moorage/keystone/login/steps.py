@@ -18,6 +18,7 @@ class Status(StrEnum):
 class Reason(StrEnum):
     BACKEND_NOT_READY = "BackendNotReady"
     BACKEND_FAILING = "BackendFailing"
+    ID_CHANGE_FORCED = "IDChangeForced"
     MANIFEST_DIFFERS = "ManifestDiffers"
     DIRECTORY_NOT_READ = "DirectoryNotRead"
     BIND_REFUSED = "BindRefused"

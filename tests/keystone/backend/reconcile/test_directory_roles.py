@@ -14,6 +14,7 @@ from tests.keystone.roles import STAFF, declare, granted, group, opened, warning
 from moorage.app.wait.obstacles import HOLD_SECONDS, hold_grace
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.meta import key_of
+from moorage.core.spent_force import force_annotations
 from moorage.keystone.backend.clients.ldap.result import Impact, ProbeResult
 from moorage.keystone.backend.reconcile.adoption.preview import deletion_effects
 from moorage.kube.resources import DEPLOYMENTS, SECRETS
@@ -206,6 +207,21 @@ async def test_misspelt_name_is_held_beside_an_edit_of_the_settings(env, user_fi
 
     assert granted(env) == {STAFF}
     assert "SuspectedTypo" in {item.cause for item in held_change_of(await env.get()).each}
+
+
+async def test_forced_typo_is_held_again_when_it_returns(env):
+    await declare(env, MISSPELT["role"])
+    stored = await env.get()
+    annotations = force_annotations(stored, held_change_of(stored).revision)
+    await env.client.patch(BACKENDS, key_of(stored), {"metadata": {"annotations": annotations}})
+    await env.settle()
+    assert granted(env) == set()
+
+    await declare(env, *BOTH)
+    await declare(env, MISSPELT["role"])
+
+    assert STAFF in granted(env)
+    assert held_change_of(await env.get()).cause == "SuspectedTypo"
 
 
 async def test_name_that_was_missing_before_delays_no_removal(env):

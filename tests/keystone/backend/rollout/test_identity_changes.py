@@ -9,7 +9,8 @@ from tests.keystone.service.harness import api_server, keystone_harness
 from moorage.apiserver.patch import merge_patch
 from moorage.app.resources.status import held_change
 from moorage.core.edits import FORCE_ROLLOUT
-from moorage.core.meta import Key
+from moorage.core.meta import Key, annotations_of
+from moorage.core.spent_force import force_annotations
 from moorage.keystone.backend.admission import _edit_warnings
 from moorage.keystone.backend.rollout.identity_gate import gate
 from moorage.keystone.service.config.conf import ConfigInputs, config_files, overridden
@@ -108,6 +109,33 @@ async def test_only_user_ids_in_effect_need_confirmation(env):
 
     await roll_out(env)
     assert "IDChangeForced" in str(await env.stored())
+
+
+async def force_by_command(env):
+    stored = await env.stored()
+    annotations = force_annotations(stored, held_change(stored).revision)
+    await env.client.patch(BACKENDS, KEY, {"metadata": {"annotations": annotations}})
+    await roll_out(env)
+
+
+@pytest.mark.parametrize(("changed", "stays"), [("users", True), ("groups", False)])
+async def test_later_edit_ends_a_force_unless_user_ids_await_confirmation(env, changed, stays):
+    await env.backend()
+    await env.edit(ldap={"groups": {"treeDN": "ou=groups"}})
+    await roll_out(env)
+
+    await env.edit(ldap={changed: {"idAttribute": "entryUUID"}})
+    assert await projected(env) == HELD
+    await force_by_command(env)
+    assert FORCE_ROLLOUT in annotations_of(await env.stored())
+
+    await env.edit(ldap={"pool": {"size": 7}})
+    await roll_out(env)
+
+    stored = await env.stored()
+    assert conditions(stored)["Ready"].startswith("True")
+    assert (FORCE_ROLLOUT in annotations_of(stored)) == stays
+    assert ("IDChangeForced" in str(stored)) == stays
 
 
 async def test_an_edit_is_held_while_the_backend_is_not_mounted(env):

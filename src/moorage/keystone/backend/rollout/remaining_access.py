@@ -36,7 +36,8 @@ def remaining_access(backend: KeystoneIdentityBackend) -> str:
     elif backend.spec.ldap:  # Keystone cannot disable a directory's user, so offboarding would leave their login
         place = " and from each KeystoneProject that lists it" if backend.status.projects else ""
         fix = (
-            f"remove the users' group from spec.groups{place}. If the edit has other changes, you can also revert those"
+            f"remove the users' group from spec.groups{place}, which affects all of its members."
+            " If the edit is a mistake, correct it instead. If it has other changes, you can also revert those"
         )
     else:
         offboard = f"moorage keystone offboard USER --domain {shlex.quote(backend.spec.domain.name)}"
