@@ -32,6 +32,23 @@ def test_no_test_module_is_imported():
     assert importers == []
 
 
+def test_only_the_one_function_and_the_commands_read_the_force():
+    """Others may name the annotation in a message. `spent_force` only removes it."""
+    readers = set()
+
+    for file in FILES:
+        if "FORCE_ROLLOUT" not in (text := file.read_text()):
+            continue
+        nodes = list(ast.walk(ast.parse(text)))
+        in_messages = {id(node.value) for node in nodes if isinstance(node, ast.FormattedValue)}
+        uses = (node for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load))
+        if any(node.id == "FORCE_ROLLOUT" and id(node) not in in_messages for node in uses):
+            readers.add(file.relative_to(SOURCE).as_posix())
+
+    outside_commands = {name for name in readers if not name.startswith(("app/", "cli/", "demo/"))}
+    assert outside_commands == {"core/holds.py", "core/spent_force.py"}
+
+
 def test_ruffs_settings_for_single_files_name_existing_files():
     """A moved file would silently lose its setting, such as the older Python that it must support."""
     root = SOURCE.parent.parent

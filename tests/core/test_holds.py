@@ -1,11 +1,7 @@
 """One function decides whether an objection is forced, and a kind's checks run in their order."""
 
-import ast
-from pathlib import Path
-
 import pytest
 
-import moorage
 from moorage.core.edits import FORCE_ROLLOUT, HeldChange, combined
 from moorage.core.holds import first_hold, held_change, unless_forced, untested
 
@@ -59,20 +55,3 @@ def test_first_hold_skips_a_forced_objection():
     assert first_hold(CHECKS, [TYPO], None) == IDS
     assert first_hold(CHECKS, [TYPO], forcing("ids-1")) == TYPO
     assert first_hold(CHECKS, [], forcing("ids-1")) is None
-
-
-def test_only_the_one_function_and_the_commands_read_the_force():
-    """Others may name the annotation in a message."""
-    root = Path(moorage.__file__).parent
-    readers = set()
-
-    for file in root.rglob("*.py"):
-        if "FORCE_ROLLOUT" not in (text := file.read_text()):
-            continue
-        nodes = list(ast.walk(ast.parse(text)))
-        in_messages = {id(node.value) for node in nodes if isinstance(node, ast.FormattedValue)}
-        uses = (node for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load))
-        if any(node.id == "FORCE_ROLLOUT" and id(node) not in in_messages for node in uses):
-            readers.add(file.relative_to(root).as_posix())
-
-    assert {name for name in readers if not name.startswith(("app/", "cli/", "demo/"))} == {"core/holds.py"}

@@ -29,6 +29,10 @@ CASES = {
 }
 
 
+def test_command_records_the_generation_that_it_forces():
+    assert force_annotations(resource(), "ids-2") == {FORCE_ROLLOUT: "ids-2", FORCED_AT: "4/ids-2"}
+
+
 @pytest.mark.parametrize(("obj", "is_spent"), CASES.values(), ids=CASES)
 def test_force_is_spent(obj, is_spent):
     assert is_force_spent(obj) is is_spent

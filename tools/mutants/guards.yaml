@@ -10,6 +10,10 @@ moorage/core/holds.py:
   functions: [unless_forced, objections, held_change, first_hold, untested, requested_force]
 moorage/core/spent_force.py:
   tests: [tests/core/test_spent_force.py]
+  equivalent:
+    - reason: A revision has no slash.
+      mutants:
+        - "is_force_spent: forced_generation, _, revision = annotations.get(FORCED_AT, '').partition('/') -> forced_generation, _, revision = annotations.get(FORCED_AT, '').rpartition('/')"
 moorage/core/gate.py:
   tests: [tests/core/test_gate.py]
 moorage/keystone/backend/rollout/ldap_comparison.py:
@@ -517,6 +521,7 @@ moorage/keystone/project/holds.py:
     - reason: It only changes how many names a message lists.
       mutants:
         - "service_cannot_be_inspected: why = f'{state.label} is disabled, and may have data in {join_limited(state.contents.uninspected, 4)}. {KEEP_IT}' -> why = f'{state.label} is disabled, and may have data in {join_limited(state.contents.uninspected, 5)}. {KEEP_IT}'"
+        - "backend_declares_removed_role: lines = join_limited([f'{item.role} in {item.line}' for item in remaining], 3) -> lines = join_limited([f'{item.role} in {item.line}' for item in remaining], 4)"
 
 # Client secret rotation
 moorage/pocketid/oidcclient/credentials/steps.py:

@@ -1,7 +1,6 @@
 """The next step of a deletion in each observed state. test_deletion.py runs whole deletions."""
 
 from dataclasses import replace
-from unittest.mock import ANY
 
 import pytest
 from tests.keystone.external.harness import REFERENCE
@@ -127,7 +126,11 @@ def test_deletion_waits_without_a_hold(observed):
         ({"found": ENABLED, "failure": FAILURE}, "ProjectNotDisabled", REVISION),
         (WITH_CHILD, "ProjectNotDisabled", REVISION),
         ({"unknown": Fault(NO_CREDENTIAL, "gone")}, "ProjectNotDisabled", REVISION),
-        ({"tracked": (TrackedRole(ROLE, Standing.DECLARED_BY_BACKEND),), "force": REVISION}, "RoleStillDeclared", ANY),
+        (
+            {"tracked": (TrackedRole(ROLE, Standing.DECLARED_BY_BACKEND),), "force": REVISION},
+            "RoleStillDeclared",
+            "moved-5b903594",
+        ),
     ],
 )
 def test_deletion_is_held(observed, cause, revision):
@@ -135,6 +138,14 @@ def test_deletion_is_held(observed, cause, revision):
 
     assert (held.cause, held.revision) == (cause, revision)
     assert deletion_step(state(**observed)).message == held.message
+
+
+def test_project_that_stays_need_not_be_disabled():
+    deleted = state(unknown=Fault(NO_CREDENTIAL, "gone"))
+    obj = deleted.resource.to_wire()
+    del obj["metadata"]["deletionTimestamp"]
+
+    assert held_change(replace(deleted, resource=KIND.parse(obj))) is None
 
 
 def test_project_that_is_about_to_be_disabled_is_not_held():

@@ -7,10 +7,9 @@ from moorage.core import holds
 from moorage.core.digest import json_digest
 from moorage.core.edits import HeldChange
 from moorage.core.meta import JsonObject
-from moorage.delegation.clients.models import Client
 
 from .state import Observed, disabled_marker
-from .types import Spec, TokenRateLimit
+from .types import TokenRateLimit
 
 _OMITTED: Final = "UnsafeEdit"
 _STAYS_DISABLED: Final = HeldChange(
@@ -44,7 +43,7 @@ def disabled_without_a_line(state: Observed) -> HeldChange | None:
 
 
 def omitted_limits(state: Observed) -> HeldChange | None:
-    limits = list(_omitted_limits(state.service.spec, state.client)) if state.client else []
+    limits = list(_omitted_limits(state))
     if not limits:
         return None
 
@@ -72,11 +71,12 @@ def stays_disabled(state: Observed) -> bool:
 
 def kept_limits(state: Observed) -> JsonObject:
     """The members of the client's `delegation` that must keep their current values."""
-    if state.client is None or not holds.unless_forced(omitted_limits(state), state.service.metadata.annotations):
+    if not holds.unless_forced(omitted_limits(state), state.service.metadata.annotations):
         return {}
 
+    assert state.client is not None
     current = state.client.policy.model_dump(mode="json")
-    return {limit.api_name: current[limit.api_name] for limit in _omitted_limits(state.service.spec, state.client)}
+    return {limit.api_name: current[limit.api_name] for limit in _omitted_limits(state)}
 
 
 def _revision(state: Observed) -> str:
@@ -85,8 +85,12 @@ def _revision(state: Observed) -> str:
     return f"{metadata.generation}-{json_digest(metadata.uid)[:8]}"
 
 
-def _omitted_limits(spec: Spec, client: Client) -> Iterator[_Limit]:
-    policy = client.policy
+def _omitted_limits(state: Observed) -> Iterator[_Limit]:
+    if state.client is None:
+        return
+
+    spec = state.service.spec
+    policy = state.client.policy
 
     if spec.max_roles is None and policy.max_role_ids:
         yield _Limit("maxRoles", "max_role_ids", "[ROLE, ...]")
