@@ -25,12 +25,16 @@ from bench.harness.servers import embedded_server
 from bench.harness.table import Row
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone import SYSTEM
-from moorage.keystone.backend_settings.render import Projected, RenderInputs, project
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import DEPLOYMENTS, NAMESPACES, SECRETS, SERVICES
+
+try:
+    from moorage.keystone.backend_settings.render import Projected, RenderInputs, project
+except ModuleNotFoundError:  # the baseline is release 0.9.0
+    from moorage.keystone.backend.render import Projected, RenderInputs, project
 
 
 def measure(plan: Plan) -> list[Row]:

@@ -15,18 +15,20 @@ EXEMPT = {
     **_exempt(
         "PocketIDInstance",
         "no pod gets it; tests/pocketid/test_health.py covers the verdict on the fake server",
-        "external.url external.apiUrl external.apiKeySecretRef",
+        "external.url external.apiUrl external.apiKeySecretRef external.clientCredentials.clientSecretRef",
     ),
     **_exempt("PocketIDInstance", "a changed key is never applied", "encryptionKey"),
     **_exempt(
-        "PocketIDInstance", "configures the server itself, not a connection", "metrics.port outboundAllowedHosts"
+        "PocketIDInstance",
+        "configures the server itself, not a connection",
+        "metrics.port outboundAllowedHosts allowInsecureCallbackUrls previousAppUrl",
     ),
     **_exempt(
         "PocketIDInstance",
         "is not tried before a rollout, and the tests have no real Pocket-ID that could judge a trial",
         """appUrl internalAppUrl route.hostnames tls.secretRef databaseUrl s3.endpoint s3.accessKeyID s3.accessKeyId
         s3.secretAccessKey smtp.host smtp.port smtp.password ldap.url ldap.bindPassword tracing.endpoint ui.homePageUrl
-        geoip.maxmindLicenseKey geoip.dbUrl""",
+        geoip.maxmindLicenseKey geoip.dbUrl auditLogStream.url auditLogStream.key ui.iconLibraryUrl""",
     ),
     **_exempt(
         "PocketIDUser",
@@ -47,6 +49,6 @@ EXEMPT = {
         "names a key of the output Secret",
         """secret.keys.issuerUrl secret.keys.callbackUrls secret.keys.logoutCallbackUrls secret.keys.discoveryUrl
         secret.keys.authorizationUrl secret.keys.tokenUrl secret.keys.userinfoUrl secret.keys.jwksUrl
-        secret.keys.endSessionUrl""",
+        secret.keys.endSessionUrl secret.keys.revocationUrl""",
     ),
 }
