@@ -22,6 +22,7 @@ def forcing(value):
         (IDS, "ids-0", True),
         (IDS, "true", True),
         (IDS, "", True),
+        (IDS._replace(needs_job=True), "ids-1", True),
         (FINAL, "", True),
         (FINAL, "_", True),
         (IDS._replace(revision="ids-1_ids-2"), "ids-1", True),

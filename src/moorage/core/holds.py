@@ -24,10 +24,10 @@ def unless_forced(objection: HeldChange | None, annotations: Annotations) -> Hel
     if objection is None or objection.needs_job:
         return objection
 
-    forced = set(requested_force(annotations).split(REVISION_SEPARATOR)) - {""}
+    forced = set(requested_force(annotations).split(REVISION_SEPARATOR)) - {""}  # so no force covers an empty revision
 
     def is_covered(part: HeldChange) -> bool:
-        names_its_revision = bool(part.revision) and forced.issuperset(part.revision.split(REVISION_SEPARATOR))
+        names_its_revision = forced.issuperset(part.revision.split(REVISION_SEPARATOR))
         return names_its_revision or not forced.isdisjoint(part.also_forced_by)
 
     return None if all(map(is_covered, objection.each)) else objection

@@ -11,7 +11,7 @@ from moorage.core.secret import SecretText
 from moorage.keystone.backend.clients.ldap.probe import PENDING
 from moorage.keystone.backend.clients.ldap.result import Impact, ProbeResult
 from moorage.keystone.backend.clients.ldap.target import Tree
-from moorage.keystone.backend.rollout.ldap_comparison import LdapEdit, Probed
+from moorage.keystone.backend.rollout.ldap_comparison import Evidence, JobEvidence, LdapEdit, Probed
 from moorage.keystone.backend.rollout.ldap_trial import TrialReport
 from moorage.openstack.trial.results import Outcome
 
@@ -177,3 +177,21 @@ def test_only_a_rotation_overrides_a_rejection_by_the_job(change, job, expected)
     found = change.by_job(job, change.by_probes(probed(NOT_POSSIBLE), None))
 
     assert decision(found, was_rejected=True) is expected
+
+
+JUDGED = {
+    "an edit that needs no Job": (WORKS, WORKS, None, False, ROLL_OUT, WORKS),
+    "a Job that has not finished": (WORKS, WORKS, JobEvidence(None, None), False, WAIT, None),
+    "a Job whose credentials were refused before": (WORKS, WORKS, JobEvidence(None, REFUSED), False, HOLD, REFUSED),
+    "an outage": (DOWN, DOWN, None, False, ROLL_OUT, DOWN),
+    "an outage, if the edit must pass": (DOWN, DOWN, None, True, HOLD, DOWN),
+    "a fault of both settings, if the edit must pass": (NO_USERS, NO_USERS, None, True, HOLD, NO_USERS),
+    "an edit that must pass, and does": (WORKS, WORKS, None, True, ROLL_OUT, WORKS),
+}
+
+
+@pytest.mark.parametrize(("declared", "in_effect", "job", "must_pass", "want", "cause"), JUDGED.values(), ids=JUDGED)
+def test_judgment_of_all_evidence(declared, in_effect, job, must_pass, want, cause):
+    evidence = Evidence(probed(declared), in_effect, False, job)
+
+    assert FILTER.judge(evidence, must_pass=must_pass) == (want, cause)
