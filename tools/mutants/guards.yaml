@@ -135,7 +135,7 @@ moorage/keystone/backend/reconcile/roles/ownership.py:
   tests: [tests/keystone/backend/reconcile/test_ownership_rules.py]
 moorage/keystone/roles/last_administrator.py:
   tests: [tests/keystone/backend/reconcile/test_protected_roles.py, tests/keystone/test_successors.py,
-    tests/keystone/backend/reconcile/test_essential_users.py]
+    tests/keystone/backend/reconcile/test_essential_users.py, tests/keystone/backend/reconcile/test_retention.py]
 moorage/keystone/backend/reconcile/roles/typos.py:
   tests: [tests/keystone/backend/reconcile/test_directory_roles.py]
   functions: [_closest]
