@@ -147,7 +147,8 @@ async def test_forced_upgrade_to_version_3_keeps_the_client_and_its_secret(api: 
     await api.client.patch(INSTANCE.resource, api.key("main"), {"metadata": {"annotations": annotations}})
     await api.until(INSTANCE.resource, "main", lambda o: holds("Ready")(o) and o["status"]["version"] == "3.6.0")
     await api.until(CLIENT.resource, "wiki", holds("Ready"))
-    assert await _credentials(api) == before
+    await api.until(resources.SECRETS, CREDENTIALS, lambda secret: "revocation_url" in secret["data"])
+    assert await _credentials(api) == before | {"revocation_url": "https://id.example.org/api/oidc/revoke"}
     assert await _login(api) == 200
 
 
