@@ -6,7 +6,7 @@ from moorage.keystone.backend.holds import SETTINGS_CHECKS, Facts
 from moorage.keystone.backend_settings import causes
 
 OF_SINGLE_WRITES = {*causes.TYPOS, causes.REMOVES_ASSIGNMENTS, causes.REVOKES_ROLES}
-NO_OBJECTIONS = {*causes.PENDING, causes.CHANGE_HELD_BACK, causes.PROVIDER_GATE}
+NO_OBJECTIONS = {*causes.PENDING, causes.CHANGE_HELD_BACK, causes.PROVIDER_GATE, causes.ID_CHANGE_FORCED}
 
 
 def test_each_cause_of_the_settings_has_exactly_one_check():
