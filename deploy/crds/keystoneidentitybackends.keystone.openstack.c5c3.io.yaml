@@ -930,6 +930,13 @@ spec:
                           domain:
                             type: boolean
                             description: Whether the role is for this backend's domain.
+                          expiresAt:
+                            type: string
+                            description: When the entry counts as removed, as a time with a zone. Deleting the line extends
+                              nothing, and never makes the entry permanent again.
+                            minLength: 1
+                            maxLength: 40
+                            example: '2030-02-01T00:00:00Z'
                         required:
                         - role
                         x-kubernetes-validations:
@@ -980,6 +987,13 @@ spec:
                           inherited:
                             type: boolean
                             description: Whether the role is for all projects below the project or domain instead.
+                          expiresAt:
+                            type: string
+                            description: When the entry counts as removed, as a time with a zone. Deleting the line extends
+                              nothing, and never makes the entry permanent again.
+                            minLength: 1
+                            maxLength: 40
+                            example: '2030-02-01T00:00:00Z'
                         required:
                         - role
                       description: Further roles, which may be inherited, domain-specific, or on another domain or the system.
@@ -1783,6 +1797,27 @@ spec:
                 type: integer
                 format: int64
                 description: Counts the changes of the records. It shows whether their copy in a Secret is newer.
+              expiries:
+                type: object
+                additionalProperties:
+                  type: object
+                  description: When one role ends.
+                  properties:
+                    at:
+                      type: string
+                      description: The time in effect.
+                      format: date-time
+                    replaced:
+                      type: string
+                      description: The later time that an edit replaced. Writing it again gives no ended role back.
+                      format: date-time
+                  required:
+                  - at
+                description: The end of each role that has one. It is kept for 30 days after that time, at least.
+              nextExpiry:
+                type: string
+                description: When the next declared role ends.
+                format: date-time
               ownsRoles:
                 type: boolean
                 description: Whether roleOwnership All is enforced.

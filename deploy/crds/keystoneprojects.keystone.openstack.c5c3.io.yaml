@@ -24,7 +24,7 @@ spec:
     schema:
       openAPIV3Schema:
         type: object
-        description: KeystoneProject is one team's project, with the roles of its groups, its quotas and its volume types.
+        description: KeystoneProject is one team's project, with the roles of its members, its quotas and its volume types.
         properties:
           apiVersion:
             type: string
@@ -76,6 +76,19 @@ spec:
                 description: Name of the project; metadata.name when unset. An edit renames the project, and keeps its ID.
                 minLength: 1
                 maxLength: 64
+              parent:
+                type: string
+                description: Name of the parent project, in the same domain. To create a project below it, the Keystone's
+                  spec.projects.allowedParents must list it. Keystone cannot move a project.
+                minLength: 1
+                maxLength: 64
+              tags:
+                type: array
+                items:
+                  type: string
+                description: Tags of the project. A removed one is deleted, and those that the file never listed stay.
+                maxItems: 64
+                x-kubernetes-list-type: atomic
               description:
                 type: string
                 description: Description of the project; unmanaged when unset.
@@ -104,7 +117,7 @@ spec:
                 type: array
                 items:
                   type: object
-                  description: A group of an identity backend, and its roles on this project.
+                  description: A group of an identity backend or of Keystone's own database, and its roles on this project.
                   properties:
                     backendRef:
                       type: object
@@ -118,6 +131,11 @@ spec:
                           example: university
                       required:
                       - name
+                    domainName:
+                      type: string
+                      description: The domain of an existing group that belongs to no backend.
+                      minLength: 1
+                      maxLength: 64
                     name:
                       type: string
                       description: Name of the group. An OIDC or SAML backend creates it if one of its mapping rules can lead
@@ -135,13 +153,72 @@ spec:
                       x-kubernetes-list-type: set
                       example:
                       - member
+                    expiresAt:
+                      type: string
+                      description: When the entry counts as removed, as a time with a zone. Deleting the line extends nothing,
+                        and never makes the entry permanent again.
+                      minLength: 1
+                      maxLength: 40
+                      example: '2030-02-01T00:00:00Z'
                   required:
-                  - backendRef
                   - name
                   - roles
+                  x-kubernetes-validations:
+                  - rule: has(self.backendRef) != has(self.domainName)
+                    message: set backendRef for a backend's group, or domainName for a group in Keystone's own database
                 description: The groups that have roles on this project.
                 maxItems: 100
                 x-kubernetes-list-type: atomic
+              users:
+                type: array
+                items:
+                  type: object
+                  description: An existing user, and their roles on this project. Moorage never creates, changes or deletes
+                    the account.
+                  properties:
+                    name:
+                      type: string
+                      description: Name of the user.
+                      minLength: 1
+                      maxLength: 255
+                      example: deploy-optics
+                    domainName:
+                      type: string
+                      description: Name of the user's domain.
+                      minLength: 1
+                      maxLength: 64
+                      example: Default
+                    roles:
+                      type: array
+                      items:
+                        type: string
+                      description: Roles of the user, or [] for none. A role that is not known to stay in a project must be
+                        in the Keystone's spec.projects.allowedRoles.
+                      maxItems: 16
+                      x-kubernetes-list-type: set
+                      example:
+                      - member
+                    expiresAt:
+                      type: string
+                      description: When the entry counts as removed, as a time with a zone. Deleting the line extends nothing,
+                        and never makes the entry permanent again.
+                      minLength: 1
+                      maxLength: 40
+                      example: '2030-02-01T00:00:00Z'
+                  required:
+                  - name
+                  - domainName
+                  - roles
+                description: The single users that have roles on this project.
+                maxItems: 1000
+                x-kubernetes-list-type: atomic
+              roleOwnership:
+                type: string
+                enum:
+                - Assigned
+                - All
+                description: Assigned only reports the roles that no file gives, and All revokes them. When unset, the value
+                  in effect stays, which is Assigned at first.
               quotas:
                 type: object
                 description: The project's limits, which apply in every region.
@@ -416,11 +493,11 @@ spec:
                     type: array
                     items:
                       type: object
-                      description: A group of an identity backend, and its roles on this project.
+                      description: A backend's group, with the roles that the file gives it now.
                       properties:
                         backendRef:
                           type: object
-                          description: The backend that has the group. It must belong to the same Keystone.
+                          description: The backend that has the group.
                           properties:
                             name:
                               type: string
@@ -432,21 +509,15 @@ spec:
                           - name
                         name:
                           type: string
-                          description: Name of the group. An OIDC or SAML backend creates it if one of its mapping rules can
-                            lead to it.
+                          description: Name of the group.
                           minLength: 1
                           maxLength: 128
-                          example: optics
                         roles:
                           type: array
                           items:
                             type: string
-                          description: Roles of the group's members, or [] for none. A role that is not known to stay in a
-                            project must be in the Keystone's spec.projects.allowedRoles.
-                          maxItems: 16
-                          x-kubernetes-list-type: set
-                          example:
-                          - member
+                          description: Names of the roles.
+                          x-kubernetes-list-type: atomic
                       required:
                       - backendRef
                       - name
@@ -490,6 +561,77 @@ spec:
                       - roles
                     description: The roles that must end once they leave the file, even without their backend.
                     x-kubernetes-list-type: atomic
+                  directRoles:
+                    type: array
+                    items:
+                      type: object
+                      description: One role of a user, or of a group without a backend.
+                      properties:
+                        kind:
+                          type: string
+                          enum:
+                          - user
+                          - group
+                          description: The kind of holder.
+                        name:
+                          type: string
+                          description: Name of the holder.
+                        domain:
+                          type: string
+                          description: Name of the holder's domain.
+                        role:
+                          type: string
+                          description: Name of the role.
+                        id:
+                          type: string
+                          description: Id of the holder, once it is found.
+                        roleID:
+                          type: string
+                          description: Id of the role.
+                        state:
+                          type: string
+                          enum:
+                          - Pending
+                          - Granted
+                          - Withheld
+                          description: Pending is about to be granted. Withheld is not granted until someone confirms it.
+                        confirmations:
+                          type: integer
+                          format: int64
+                          description: How often it was confirmed, so that no force works twice.
+                        consented:
+                          type: boolean
+                          description: Whether it rests on the Keystone's spec.projects.allowedRoles.
+                        keptFor:
+                          type: string
+                          description: The entry that has replaced this one, and names something missing.
+                      required:
+                      - kind
+                      - name
+                      - domain
+                      - role
+                      - state
+                    description: The roles that the project grants and revokes without a backend.
+                    x-kubernetes-list-type: atomic
+                  knownRoles:
+                    type: array
+                    items:
+                      type: string
+                    description: Digests of the undeclared roles that existed at the first comparison, or that someone has
+                      accepted.
+                    x-kubernetes-list-type: atomic
+                  ownsRoles:
+                    type: boolean
+                    description: Whether roleOwnership All is enforced.
+                  isNew:
+                    type: boolean
+                    description: True while the project is being created, so no user has lost a role yet.
+                  tags:
+                    type: array
+                    items:
+                      type: string
+                    description: The managed tags.
+                    x-kubernetes-list-type: atomic
                   quotas:
                     type: array
                     items:
@@ -502,6 +644,27 @@ spec:
                       type: string
                     description: The managed volume types.
                     x-kubernetes-list-type: atomic
+              expiries:
+                type: object
+                additionalProperties:
+                  type: object
+                  description: When one role ends.
+                  properties:
+                    at:
+                      type: string
+                      description: The time in effect.
+                      format: date-time
+                    replaced:
+                      type: string
+                      description: The later time that an edit replaced. Writing it again gives no ended role back.
+                      format: date-time
+                  required:
+                  - at
+                description: The end of each role that has one. It is kept for 30 days after that time, at least.
+              nextExpiry:
+                type: string
+                description: When the next declared role ends.
+                format: date-time
             default:
               observedGeneration: -1
         required:

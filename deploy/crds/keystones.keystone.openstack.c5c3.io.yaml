@@ -671,6 +671,31 @@ spec:
                     x-kubernetes-list-type: atomic
                     example:
                     - image_publisher
+                  allowedParents:
+                    type: array
+                    items:
+                      type: object
+                      description: A project below which teams may create theirs.
+                      properties:
+                        name:
+                          type: string
+                          description: Name of the project.
+                          minLength: 1
+                          maxLength: 64
+                          example: physics
+                        domainName:
+                          type: string
+                          description: Name of its domain.
+                          minLength: 1
+                          maxLength: 64
+                          example: university
+                      required:
+                      - name
+                      - domainName
+                    description: The projects that a new project may name as its parent. It gets their inherited roles, and
+                      they cannot be disabled before it is. Removing an entry moves no project.
+                    maxItems: 1000
+                    x-kubernetes-list-type: atomic
               gateway:
                 type: object
                 description: An HTTPRoute for the API. Its host name is the default public endpoint.

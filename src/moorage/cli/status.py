@@ -16,6 +16,7 @@ from moorage.cli.output import age, print_json, print_remaining_access, print_st
 from moorage.cli.selection import resource_arguments
 from moorage.console.pipes import output_is_closed
 from moorage.core.errors import TransportError
+from moorage.core.pause import PAUSED
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
@@ -164,6 +165,8 @@ def _next_steps(state: State) -> Iterator[str]:
 
 def _row(state: State) -> tuple[str, ...]:
     reason, message = explanation(state)
+    if state.next_expiry and state.reason != PAUSED:
+        message += f"; the next role expires at {state.next_expiry}"
 
     # The Ready condition of a CinderBackend covers only its configuration, unlike that of other kinds with pods.
     has_failed_service = state.volume_service is not None and state.health.is_failing

@@ -1,9 +1,11 @@
 """The annotation that stops the reconciliation of a resource, so that a change made by hand stays."""
 
 from collections.abc import Iterable
+from datetime import datetime
 from typing import Final
 
-from .meta import JsonObject, annotations_of, is_terminating, key_of
+from .meta import JsonObject, annotations_of, is_terminating, key_of, text_at
+from .timestamps import format_timestamp
 
 PAUSE: Final = "moorage.internal/paused"
 RESTORED: Final = "moorage.internal/restored"
@@ -44,3 +46,9 @@ def pause_message(obj: JsonObject, related: Iterable[JsonObject | None], *, is_c
     namespace = f" -n {key.namespace}" if key.namespace else ""
     resume = "" if is_command else f" or run `moorage resume {paused['kind']}/{key.name}{namespace}`"
     return f"{who} is paused, so {effect}; to continue, remove the annotation {PAUSE}{resume}"
+
+
+def overdue_notice(obj: JsonObject, now: datetime) -> str:
+    """Return a suffix for the message of a paused object that would otherwise have ended a role."""
+    due = text_at(obj, "status", "nextExpiry")
+    return f". A role expired at {due}, and stays until then" if due and due <= format_timestamp(now) else ""

@@ -8,6 +8,7 @@ import random
 import time
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
+from datetime import datetime, timedelta
 from functools import partial
 from typing import Any, Final
 
@@ -40,6 +41,10 @@ _MANY_KEYS: Final = 100
 """An event that enqueues more, such as a change of a server's status, must not delay the edit of a single object."""
 _BACKGROUND_PAUSE: Final = 0.02
 """Seconds between background reconciles while a change is in progress, each step of which would wait for one."""
+_DEADLINE_LEAD: Final = 60.0
+"""Seconds before a deadline from which its timer has priority. An object has one timer, which also starts its polls."""
+_MISSED_DEADLINE: Final = timedelta(days=1)
+"""A deadline that is this recent may have passed while no operator ran."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,6 +105,9 @@ class Controller:
         for watch in self.spec.watches:
             self._ends.append(cache.reflector(watch.resource).subscribe(self._listener(watch, self.ctx)))
         self._event_priority = Priority.CHANGE
+
+        for obj in cache.list(self.spec.kind.resource):
+            self._schedule_deadline(key_of(obj), self.ctx.now() - _MISSED_DEADLINE)
 
         if self._clusters is not None and self.spec.placement is not None:
             self._clusters.listeners.append(self._watch_target)
@@ -207,10 +215,12 @@ class Controller:
     async def _work(self) -> None:
         while (key := await self.queue.get()) is not None:
             began = time.monotonic()
+            started_at = self.ctx.now()
             try:
                 result = await self._reconcile(key)
                 self._metrics.passed(result, time.monotonic() - began)
                 self._schedule_probe(key)
+                self._schedule_deadline(key, started_at)
 
                 # A reconcile that reads only caches never suspends, so a resync would block the watches until it ends.
                 await asyncio.sleep(_BACKGROUND_PAUSE if self.queue.delays_a_change(key) else 0)
@@ -246,6 +256,20 @@ class Controller:
         obj = self.ctx.cache.get(self.spec.kind.resource, key)
         if obj is not None and self.spec.reconcile_probes(obj):
             self.queue.add_after(key, self.ctx.probes.interval, Priority.BACKGROUND)
+
+    def _schedule_deadline(self, key: Key, since: datetime) -> None:
+        """Queue a resource for its first deadline after `since`, which may have passed already."""
+        obj = self.ctx.cache.get(self.spec.kind.resource, key)
+        deadlines = self.spec.deadlines(obj, self.ctx.cache) if obj else ()
+        first = min((deadline for deadline in deadlines if deadline > since), default=None)
+        if first is None:
+            return
+
+        seconds = (first - self.ctx.now()).total_seconds()
+        if seconds <= _DEADLINE_LEAD:
+            self.queue.add_after(key, seconds, Priority.CHANGE)
+        else:
+            self.queue.add_after(key, min(seconds - _DEADLINE_LEAD / 2, self.pace.resync), Priority.BACKGROUND)
 
     def _retry(self, key: Key) -> float:
         """Queue the key again, and return the delay, rounded for the log."""

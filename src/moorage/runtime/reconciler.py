@@ -19,7 +19,7 @@ from moorage.core.edits import held_change_of
 from moorage.core.errors import MoorageError
 from moorage.core.meta import JsonObject, Key, Ref, is_terminating, key_of, ref_of, status_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
-from moorage.core.pause import PAUSED, pause_message
+from moorage.core.pause import PAUSED, overdue_notice, pause_message
 from moorage.core.reconcile_request import acknowledgement
 from moorage.core.spent_force import WITHOUT_FORCE, is_force_spent
 from moorage.core.timestamps import format_timestamp
@@ -286,6 +286,7 @@ class Reconciler:
     async def _reconcile(self, shared: ReconcileContext, key: Key, obj: JsonObject) -> Outcome:
         obj = await self._with_latest_status(shared, obj)
         if paused := pause_message(obj, self.spec.paused_with(obj, shared.cache), is_command=shared.is_command):
+            paused += overdue_notice(obj, shared.now())
             await self._report_not_ready(obj, PAUSED, paused)
             return Waiting(PAUSED, paused, after=_PAUSE_POLL)
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import TYPE_CHECKING, Any, Literal
 
 from pydantic import ValidationError
@@ -185,6 +186,7 @@ class ControllerSpec[State, Plan]:
         forget_reads: drops what the controller remembers of an object's state on a remote server. Set it if the
             controller writes to one, so that it repairs the effect of late requests (see `late_requests`).
         status_copy: keeps the records of the status through its loss. Secrets must then be among `watches`.
+        deadlines: the times at which an object is reconciled at once, ahead of all background work.
     """
 
     name: str
@@ -207,3 +209,4 @@ class ControllerSpec[State, Plan]:
     forget_reads: Callable[[ReconcileContext, JsonObject], None] | None = None
     optional_types: tuple[ResourceType, ...] = ()
     status_copy: StatusCopy | None = None
+    deadlines: Callable[[JsonObject, Caches], Iterable[datetime]] = lambda _obj, _caches: ()

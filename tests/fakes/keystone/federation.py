@@ -105,6 +105,14 @@ class Federated:
         """Create a project and return its ID."""
         return _add(self.projects, name=name, domain_id=domain)
 
+    def user(self, name: str, domain: str = "default") -> str:
+        """Create a local user and return their ID."""
+        return _add(self.users, name=name, domain_id=domain, enabled=True)
+
+    def group(self, name: str, domain: str = "default") -> str:
+        """Create a local group and return its ID."""
+        return _add(self.groups, name=name, domain_id=domain)
+
     def assign(self, provider: str, user: str, role: str, project: str) -> None:
         """Give a provider's user an existing role on a project of its domain."""
         domain = self.providers[provider]["domain_id"]

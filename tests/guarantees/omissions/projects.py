@@ -3,13 +3,15 @@
 from contextlib import asynccontextmanager
 
 import pytest
-from tests.keystone.external.harness import REFERENCE
-from tests.keystone.project.harness import PROJECTS, entry, manifest, opened
+from tests.keystone.external.harness import CLOUDS, REFERENCE
+from tests.keystone.project.harness import PROJECTS, entry, in_hours, local_group, manifest, opened, user
 
 from moorage.keystone.types.project import KIND
 from moorage.kube.errors import Invalid
 
 from .example import Example
+
+EXPIRED = in_hours(-1)
 
 
 class CreatedProject(Example):
@@ -23,7 +25,16 @@ class CreatedProject(Example):
         "name": "Optics",
         "description": "The optics group",
         "deletionPolicy": "Retain",
-        "groups": [entry("staff", "member", "reader"), entry("ops", "reader")],
+        "parent": "physics",
+        "tags": ["gpu"],
+        "roleOwnership": "All",
+        "groups": [
+            entry("staff", "member", "reader"),
+            entry("ops", "reader"),
+            entry("ops") | {"expiresAt": EXPIRED},
+            local_group("lab"),
+        ],
+        "users": [user(), user("contractor", expiresAt=EXPIRED)],
         "volumeTypes": ["nvme"],
     }
 
@@ -34,6 +45,14 @@ class CreatedProject(Example):
     @asynccontextmanager
     async def open(cls, folder):
         async with opened(folder) as teams:
+            teams.keystone.group("lab")
+            for name in ("robot", "contractor"):
+                teams.keystone.user(name)
+            teams.add_project("physics")
+            await teams.env.edit(
+                "cloud", CLOUDS, projects={"allowedParents": [{"name": "physics", "domainName": "corp"}]}
+            )
+
             example = cls(teams)
             await example.start()
             yield example
@@ -65,6 +84,7 @@ class CreatedProject(Example):
             return set()
 
         roles = {f"{group}: {role}" for group, role, _ in self.teams.granted()}
+        roles |= {f"{name}: {role}" for name, role in self.teams.user_roles()}
         return roles | {name for name, _ in self.teams.openstack.access}
 
     async def data(self):
@@ -76,7 +96,9 @@ class AdoptedProject(CreatedProject):
     outlives_deletion = frozenset({"nvme"})
 
     async def start(self):
-        self.teams.add_project("Optics", enabled=True)
+        self.teams.add_project("Optics", enabled=True, parent_id=self.teams.project("physics")["id"])
+        (robot,) = (id for id, item in self.teams.keystone.users.items() if item["name"] == "robot")
+        self.teams.give(robot, "member", "Optics")
         await super().start()
 
 

@@ -67,6 +67,7 @@ class StubCloud(StubKeystone):
             web.get("/redirect_uri", self._websso),
             web.get("/v3/auth/OS-FEDERATION/moorage-lua", self._lua_check),
             web.get("/v3/groups/{id:[0-9a-f]{64}}/users", self._members),
+            web.get("/v3/users/{id:[0-9a-f]{64}}", self._get_user),
             web.put(grant, self._put_directory_grant),
             web.delete(grant, self._delete_directory_grant),
             *(route for route in super().routes() if (route.method, route.path) not in replaced),
@@ -148,6 +149,21 @@ class StubCloud(StubKeystone):
         self.failed_binds += is_reachable
         return error(500, "An unexpected error prevented the server from fulfilling your request.")
 
+    def _directory_users(self, domain, ldap):
+        ids = {
+            hashlib.sha256(f"{domain}user{name}".encode()).hexdigest(): name
+            for name in users_with(ldap, self.more_users)
+        }
+        return [{"id": id, "name": name, "enabled": self.enabled, "domain_id": domain} for id, name in ids.items()]
+
+    async def _get_user(self, request):
+        id = request.match_info["id"]
+        directories = {domain: ldap for domain in self.domains if (ldap := self._ldap_of(domain))}
+        users = [user for domain, ldap in directories.items() for user in self._directory_users(domain, ldap)]
+
+        found = self.federated.users.get(id) or next((user for user in users if user["id"] == id), None)
+        return web.json_response({"user": {"enabled": True, **found}}) if found else absent("user", id)
+
     async def _list_users(self, request):
         if "idp_id" in request.query:
             return await self.federated.list_users(request)
@@ -159,15 +175,9 @@ class StubCloud(StubKeystone):
 
         if ldap is None:
             users = [{"id": uuid.uuid4().hex, "name": name} for name in self.sql_users.get(domain, ())]
+            users += [user for user in self.federated.users.values() if user.get("domain_id") == domain]
         else:
-            users = [
-                {
-                    "id": hashlib.sha256(f"{domain}user{name}".encode()).hexdigest(),
-                    "name": name,
-                    "enabled": self.enabled,
-                }
-                for name in users_with(ldap, self.more_users)
-            ]
+            users = self._directory_users(domain, ldap)
 
         name, prefix = request.query.get("name"), request.query.get("name__istartswith", "")
         users = [user for user in users if name in (None, user["name"]) and user["name"].startswith(prefix)]

@@ -2,17 +2,22 @@
 
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
+from datetime import timedelta
 
 from tests.fakes.keystone.services import DEFAULTS
 from tests.keystone import roles
 from tests.keystone.clouds import Cloud
 from tests.keystone.external.harness import CLOUDS, NAMESPACE, REFERENCE
+from tests.keystone.external.stub_cloud import USER
 from tests.keystone.state.harness import directory
 
 from moorage.app.offline.lint import lint_manifests
 from moorage.app.resources.status import state_of
 from moorage.core.edits import FORCE_ROLLOUT
+from moorage.core.meta import key_of
+from moorage.core.timestamps import format_timestamp, utc_now
 from moorage.keystone.types.project import KIND
+from moorage.openstack.identity.directory import public_user_id
 from moorage.runtime.manifests.files import Manifest
 
 PROJECTS = KIND.resource
@@ -22,6 +27,37 @@ MEMBER = ("staff", "member", "optics")
 
 def entry(group="staff", *roles, backend="corp"):
     return {"backendRef": {"name": backend}, "name": group, "roles": list(roles or ["member"])}
+
+
+def user(name="robot", *roles, domain="Default", **fields):
+    return {"name": name, "domainName": domain, "roles": list(roles or ["member"]), **fields}
+
+
+local_group = user
+
+
+def in_hours(hours):
+    return format_timestamp(utc_now() + timedelta(hours=hours))
+
+
+def user_roles(cloud):
+    """Each user's name, role and project. A directory's user is known only by their ID."""
+    keystone = cloud.federated
+    names = {public_user_id(domain, name): name for domain in cloud.domains for name in (USER, *cloud.more_users)}
+    names |= {
+        id: item["name"] for table in (keystone.users, keystone.roles, keystone.projects) for id, item in table.items()
+    }
+    return {
+        tuple(names.get(part["id"], "someone") for part in (item["user"], item["role"], item["scope"]["project"]))
+        for item in keystone.user_assignments
+        if "project" in item["scope"]
+    }
+
+
+def give(cloud, user_id, role, project="optics"):
+    """Give a user a role by hand."""
+    (id,) = (id for id, item in cloud.federated.projects.items() if item["name"] == project)
+    return cloud.federated.give({"id": user_id}, role, project={"id": id})
 
 
 def manifest(reference, name="optics", /, **spec):
@@ -113,6 +149,21 @@ class Teams:
 
     def granted(self):
         return self.keystone.granted()
+
+    def user_roles(self):
+        return {(name, role) for name, role, _ in user_roles(self.env.cloud)}
+
+    def give(self, user_id, role, project="optics"):
+        return give(self.env.cloud, user_id, role, project)
+
+    async def wait(self, hours):
+        self.env.elapsed += timedelta(hours=hours)
+        await self.env.settle()
+
+    async def replace_status(self, status, name="optics"):
+        stored = await self.stored(name)
+        await self.env.client.raw("PUT", PROJECTS.path(*key_of(stored), "status"), body=stored | {"status": status})
+        await self.env.settle()
 
     def limit(self, service, key, name="optics"):
         return self.openstack.limit(service, self.project(name)["id"], key)

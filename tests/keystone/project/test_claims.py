@@ -95,10 +95,10 @@ def test_record_outlasts_an_upgrade_and_a_new_uid_but_not_a_takeover():
     ("team", "expected"),
     [
         pytest.param({STAFF, OPS}, Claim.OWNED, id="same file"),
-        pytest.param({STAFF._replace(group="Staff")}, Claim.OWNED, id="fewer groups"),
+        pytest.param({STAFF._replace(holder="Staff")}, Claim.OWNED, id="fewer groups"),
         pytest.param({STAFF._replace(role="reader")}, Claim.OWNED, id="lower role"),
         pytest.param({STAFF._replace(role="manager")}, Claim.KEPT, id="higher role"),
-        pytest.param({STAFF, STAFF._replace(group="new")}, Claim.KEPT, id="further group"),
+        pytest.param({STAFF, STAFF._replace(holder="new")}, Claim.KEPT, id="further group"),
         pytest.param({STAFF._replace(domain="biology")}, Claim.KEPT, id="namesake in another domain"),
         pytest.param(set(), Claim.KEPT, id="no group"),
     ],

@@ -2,11 +2,14 @@
 
 import re
 from contextlib import asynccontextmanager, suppress
+from datetime import timedelta
 from itertools import count
 
 import pytest
 from tests.crashpoints import Fence, Killed, every_crash_point
-from tests.keystone.project.harness import PROJECTS, entry, opened
+from tests.keystone.project.harness import PROJECTS, entry, in_hours, local_group, opened, user
+
+from moorage.core.edits import FORCE_ROLLOUT
 
 pytestmark = pytest.mark.slow
 
@@ -55,6 +58,37 @@ async def restore(teams):
     await teams.declare()
 
 
+async def create_with_users(teams):
+    teams.keystone.user("robot")
+    teams.keystone.group("lab")
+    await teams.declare(users=[user()], groups=[local_group("lab")], tags=["gpu"])
+
+
+async def restore_users(teams):
+    teams.keystone.user("robot")
+    await teams.apply(users=[user()])
+    await teams.delete()
+    await teams.declare(users=[user()])
+
+
+async def confirm_user(teams):
+    teams.keystone.user("robot")
+    await teams.apply(users=[user()])
+    teams.keystone.user_assignments.clear()
+    await teams.env.settle()
+
+    revision = (await teams.stored())["status"]["heldChange"]["revision"]
+    await teams.env.edit("optics", PROJECTS, annotations={FORCE_ROLLOUT: revision})
+
+
+async def expire(teams):
+    teams.keystone.user("robot")
+    dated = {"expiresAt": in_hours(1)}
+    await teams.apply(users=[user(**dated)], groups=[entry() | dated])
+    await teams.declare(users=[user()])
+    teams.env.elapsed += timedelta(hours=2)
+
+
 def tags_of(project):
     """Each cloud has its own UIDs."""
     return [re.sub(r"[0-9a-f]{32}", "UID", tag) for tag in project.get("tags", ())]
@@ -65,14 +99,18 @@ async def snapshot(teams):
     return {
         "projects": [(project["name"], project["enabled"], tags_of(project)) for project in projects],
         "roles": teams.granted(),
+        "users": teams.user_roles(),
         "limits": {service: limits for (service, _), limits in teams.openstack.limits.items() if limits},
         "types": {name for name, _ in teams.openstack.access},
         "reason": await teams.stored() and await teams.reason(),
     }
 
 
-@pytest.mark.parametrize("step", [create, adopt, edit, demote, release, retain, delete, restore])
-@pytest.mark.sample(3)
+OF_USERS = [create_with_users, restore_users, confirm_user, expire]
+
+
+@pytest.mark.parametrize("step", [create, adopt, edit, demote, release, retain, delete, restore, *OF_USERS])
+@pytest.mark.sample(4)
 async def test_project_converges(tmp_path, step):
     numbers = count()
 
@@ -92,13 +130,14 @@ async def test_deletion_after_an_interrupted_creation_leaves_no_access(tmp_path)
     for allowed in count():
         fence = Fence(allowed)
         async with opened(tmp_path / str(allowed)) as teams:
-            await teams.declare()
+            teams.keystone.user("robot")
+            await teams.declare(users=[user()])
             with suppress(Killed):
                 await teams.env.settle(fence=fence)
 
             await teams.delete()
 
-            assert (await teams.stored(), teams.granted()) == (None, set()), allowed
+            assert (await teams.stored(), teams.granted(), teams.user_roles()) == (None, set(), set()), allowed
             assert not any(project["enabled"] for project in teams.keystone.projects.values()), allowed
         if not fence.killed.is_set():
             return

@@ -1,18 +1,11 @@
 """A project without its status keeps its roles, and an older status grants none again."""
 
 import pytest
-from tests.keystone.project.harness import MEMBER, PROJECTS, entry
+from tests.keystone.project.harness import MEMBER, PROJECTS, entry, in_hours, user
 
-from moorage.core.meta import key_of
 from moorage.core.pause import PAUSE
 
 pytestmark = pytest.mark.slow
-
-
-async def replace_status(teams, status):
-    stored = await teams.stored()
-    await teams.env.client.raw("PUT", PROJECTS.path(*key_of(stored), "status"), body=stored | {"status": status})
-    await teams.env.settle()
 
 
 async def test_an_adopted_project_keeps_its_roles_until_it_is_adopted_again(teams):
@@ -20,7 +13,7 @@ async def test_an_adopted_project_keeps_its_roles_until_it_is_adopted_again(team
     await teams.apply(mode="Adopt")
     await teams.apply(mode="Manage")
 
-    await replace_status(teams, {})
+    await teams.replace_status({})
     assert await teams.reason() == "ProjectAlreadyExists"
     assert teams.granted() == {MEMBER}
 
@@ -32,7 +25,7 @@ async def test_a_paused_project_keeps_its_roles(teams):
     await teams.apply()
     await teams.env.edit("optics", PROJECTS, annotations={PAUSE: "true"})
 
-    await replace_status(teams, {})
+    await teams.replace_status({})
 
     assert teams.granted() == {MEMBER}
 
@@ -43,6 +36,41 @@ async def test_the_older_status_of_a_paused_project_undoes_no_removal(teams):
     await teams.apply()
     await teams.env.edit("optics", PROJECTS, annotations={PAUSE: "true"})
 
-    await replace_status(teams, earlier)
+    await teams.replace_status(earlier)
 
     assert teams.granted() == {MEMBER}
+
+
+@pytest.mark.parametrize("mode", ["Manage", "Adopt"])
+async def test_lost_status_does_not_undo_an_offboarding(teams, mode):
+    leaver, _ = teams.keystone.user("leaver"), teams.keystone.user("robot")
+    if mode == "Adopt":
+        teams.add_project("optics")
+        await teams.apply(mode=mode)
+    await teams.apply(mode=mode, users=[user("leaver"), user("robot")])
+    teams.keystone.user_assignments = [item for item in teams.keystone.user_assignments if item["user"]["id"] != leaver]
+
+    await teams.replace_status({})
+    assert (await teams.reason(), teams.user_roles()) == ("RoleWithheld", {("robot", "member")})
+
+    await teams.apply(mode=mode, users=[])
+    assert (await teams.reason(), teams.user_roles()) == ("AllReady", set())
+
+
+async def test_lost_status_gives_no_expired_role_back(teams):
+    teams.keystone.user("robot")
+    await teams.apply(groups=[entry() | {"expiresAt": in_hours(1)}], users=[user(expiresAt=in_hours(1))])
+    await teams.wait(2)
+
+    await teams.replace_status({})
+
+    assert (teams.granted(), teams.user_roles()) == (set(), set())
+
+
+async def test_lost_status_holds_the_ownership_of_all_roles_again(teams):
+    await teams.apply(roleOwnership="All")
+    teams.give(teams.keystone.user("guest"), "reader")
+
+    await teams.replace_status({})
+
+    assert (await teams.reason(), teams.user_roles()) == ("RevokesRoles", {("guest", "reader")})

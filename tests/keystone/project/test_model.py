@@ -6,10 +6,11 @@ from dataclasses import dataclass, field
 
 import pytest
 from tests.crashpoints import Fence, Killed
-from tests.keystone.project.harness import PROJECTS, entry
+from tests.keystone.project.harness import PROJECTS, entry, in_hours, local_group, user, user_roles
 
 TEAMS = ("optics", "quantum")
-ROLES = [(group, role) for group in ("staff", "ops") for role in ("member", "reader")]
+ENTRIES = {"staff": entry, "ops": entry, "lab": local_group, "robot": user}
+ROLES = [(holder, role) for holder in ENTRIES for role in ("member", "reader")]
 DEFAULT_VOLUMES = 10
 STEPS = 12
 
@@ -21,6 +22,8 @@ class Team:
     file: str
     name: str
     roles: list = field(default_factory=list)
+    expired: frozenset = frozenset()
+    """The holders whose entries have a time that has passed."""
     volumes: int | None = None
     limit: int = DEFAULT_VOLUMES
     """The limit that Cinder must have."""
@@ -35,25 +38,32 @@ class Team:
 
         self.name = rng.choice([self.file, f"{self.file}-lab"])
         self.roles = rng.sample(ROLES, rng.randrange(len(ROLES)))
+        self.expired = frozenset(rng.sample(sorted(ENTRIES), rng.randrange(2)))
         self.volumes = rng.choice([None, 3, 30])
         self.limit = self.volumes or min(self.limit, DEFAULT_VOLUMES)
         self.has_type = rng.choice([True, False])
 
     def spec(self):
-        groups = sorted({group for group, _ in self.roles})
+        entries = {}
+        for holder in sorted({holder for holder, _ in self.roles}):
+            line = {"expiresAt": in_hours(-1) if holder in self.expired else "never"}
+            entries[holder] = ENTRIES[holder](holder, *(role for other, role in self.roles if other == holder)) | line
+
         return {
             "name": self.name,
-            "groups": [entry(group, *(role for other, role in self.roles if other == group)) for group in groups],
+            "groups": [item for holder, item in entries.items() if holder != "robot"],
+            "users": [item for holder, item in entries.items() if holder == "robot"],
             "quotas": self.volumes and {"volume": {"volumes": self.volumes}},
             "volumeTypes": ["nvme"] if self.has_type else None,
         }
 
     def granted(self):
-        return {(group, role) for group, role in self.roles if self.is_declared}
+        return {(holder, role) for holder, role in self.roles if self.is_declared and holder not in self.expired}
 
 
 def roles_of(teams, team):
-    return {(group, role) for group, role, project in teams.granted() if project.startswith(team.file)}
+    granted = teams.granted() | user_roles(teams.env.cloud)
+    return {(holder, role) for holder, role, project in granted if project.startswith(team.file)}
 
 
 def check(teams, team):
@@ -73,6 +83,8 @@ def check(teams, team):
 @pytest.mark.sample(1)
 async def test_cloud_follows_the_files(teams, seed):
     rng = random.Random(seed)
+    teams.keystone.user("robot")
+    teams.keystone.group("lab")
     model = [Team(file, file) for file in TEAMS]
 
     for _ in range(STEPS):

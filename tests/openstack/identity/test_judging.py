@@ -7,7 +7,7 @@ from tests.fakes.keystone.strict import StubKeystone
 
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls
-from moorage.keystone.backend.reconcile.roles.binds import may_be_failed_bind
+from moorage.keystone.roles.binds import may_be_failed_bind
 from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.openstack.identity.errors import (
     BadRequest,

@@ -4,7 +4,7 @@ from urllib.parse import urlencode
 
 import pytest
 
-from moorage.keystone.backend.reconcile.roles.binds import may_be_failed_bind
+from moorage.keystone.roles.binds import may_be_failed_bind
 from moorage.openstack.identity.all_assignments import read_all_assignments
 from moorage.openstack.identity.errors import ServerFailed
 from moorage.openstack.identity.judging import error_of

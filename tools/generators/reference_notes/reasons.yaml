@@ -139,7 +139,7 @@ Progress and events of identity backends:
   FederationGroupCreated: Moorage has created a group of `spec.groups`.
   FederationGroupReleased: A group is no longer declared. It stays in Keystone, without the roles that this backend gave it.
   AssigningRoles: Moorage is about to grant the declared roles. Wait for it.
-  RolesGranted: Moorage has granted declared roles to groups.
+  RolesGranted: Moorage has granted declared roles.
   RoleRevoked: Moorage has revoked a role. The event is a warning if [someone else assigned it](ldap.md#own-all-roles).
   RoleRetained: A role that you removed stays, because Moorage never adopted it. Revoke it yourself, or declare it again. Or a user of a deleted provider [keeps a role](federation.md#users-who-stay).
   UserRolesFound: Some users have direct roles, which Moorage [never revokes](ldap.md#own-all-roles). Review them.

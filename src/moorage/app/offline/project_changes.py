@@ -106,6 +106,7 @@ def setting_changes(given: Sequence[Manifest], stored: Sequence[Manifest]) -> It
 def _settings(project: KeystoneProject) -> dict[str, object]:
     spec = project.spec
     settings: dict[str, object] = {"name": project.project_name, "enabled": spec.enabled}
+    settings |= {"parent": spec.parent, "tags": sorted(spec.tags or ()) or None, "roleOwnership": spec.role_ownership}
     settings["deletionPolicy"] = None if spec.deletion_policy == "Retain" else spec.deletion_policy
     for service, limits in (spec.quotas or Quotas()).by_service.items():
         settings |= {f"quotas.{service}[{key}]": limit for key, limit in limits.items()}
@@ -121,6 +122,8 @@ def _effect(project: KeystoneProject, field: str, old: object, new: object) -> s
         return _LOST_SUSPENSION
     if field == "deletionPolicy" and new == "Delete":
         return "removing the file then deletes the project, once it is empty"
+    if field == "parent" and new and project.spec.mode != "Adopt":
+        return "a new project gets the roles that are inherited from there"
     if field.startswith("quotas.") and new is None:
         return _LOST_LIMIT
     return "that is unlimited" if new == -1 else ""

@@ -35,7 +35,7 @@ def identity_of(role: DeclaredRole) -> Hashable:
     """Identify a role in its cloud. Backends that share a domain also share its groups."""
     obj = role.manifest.object
     keystone = (role.backend.namespace, is_external(obj), text_at(obj, "spec", "keystoneRef", "name"))
-    return keystone, folded(role.group_domain) or role.backend, comparable(role.assignment)
+    return keystone, role.kind, folded(role.holder_domain) or role.backend, comparable(role.assignment)
 
 
 def repeated_roles(manifests: Sequence[Manifest]) -> Iterator[tuple[DeclaredRole, DeclaredRole]]:

@@ -12,7 +12,7 @@ from moorage.keystone.review.comparison import compare
 from moorage.keystone.review.facts import Facts
 from moorage.keystone.review.model import Filters, Review, Row
 from moorage.keystone.review.reading import Reading
-from moorage.keystone.review.roles import assigned_rows
+from moorage.keystone.review.roles import Declaration, assigned_rows
 from moorage.openstack.identity.access import SYSTEM, scope_in
 from moorage.openstack.identity.all_assignments import assignment_key
 from moorage.openstack.identity.directory import is_mapped_id
@@ -59,7 +59,7 @@ def affected_users(changes: Sequence[Change], api: Api) -> AffectedUsers:
 
     # Both states share their groups and users, so each is read once.
     read_holders(reading, replace(before, assignments=[*before.assignments, *after.assignments]), Filters())
-    old, new = (Review(api.url, "", [*assigned_rows(facts, lambda _: "", "")]) for facts in (before, after))
+    old, new = (Review(api.url, "", [*assigned_rows(facts, lambda _: Declaration(), "")]) for facts in (before, after))
     difference = compare(new, old).changes
     assert difference is not None
 
@@ -112,8 +112,9 @@ def _uncountable(changes: Sequence[Change], facts: Facts) -> Iterator[str]:
         item = assignment_at(change.write.path)
         group = item.get("group") if item else None
         is_directory_group = group and is_mapped_id(group["id"]) and facts.groups.get(group["id"])
+        is_local_group = group and not change.is_of_backend and facts.groups.get(group["id"])
 
-        if group and not is_directory_group:
+        if group and not (is_directory_group or is_local_group):
             yield f"those who get {change.title} at a later login, or whose group Keystone does not know yet"
         elif change.effects and change.write.kind not in _COUNTED_KINDS:
             yield f"the users affected by {change.title}"

@@ -37,6 +37,7 @@ class State:
     """Says that a held edit's removal of access is not in effect. Commands print it last."""
     applied_removals: str = ""
     """Says that the removals are in effect, although the rest of the edit is held."""
+    next_expiry: str = ""
 
     @property
     def succeeds(self) -> bool:
@@ -62,6 +63,7 @@ class State:
             "health": self.health.to_wire(),
             **({"heldChange": self.held.to_wire()} if self.held else {}),
             **({"remainingAccess": self.remaining_access} if self.remaining_access else {}),
+            **({"nextExpiry": self.next_expiry} if self.next_expiry else {}),
             **({"volumeService": self.volume_service} if self.volume_service else {}),
             **({"findings": list(self.findings)} if self.findings else {}),
         }
@@ -126,6 +128,7 @@ def state_of(obj: JsonObject) -> State:
         held,
         tuple(status.get("findings") or ()),
         *(_removals(obj) if held and obj["kind"] == "KeystoneIdentityBackend" else ("", "")),
+        status.get("nextExpiry", ""),
     )
 
 

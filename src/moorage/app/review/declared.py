@@ -8,19 +8,29 @@ from pydantic import ValidationError
 
 from moorage.core.meta import Key
 from moorage.keystone.roles.assignments import Assignment, Project, assignments_with_paths
+from moorage.keystone.roles.project_members import file_roles
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.project import KIND as PROJECT
+from moorage.openstack.identity.access import HolderKind
 from moorage.runtime.manifests.files import Manifest
 
 
 class DeclaredRole(NamedTuple):
-    """`group_domain` is empty if the group's backend is not among the manifests. `path` leads to the entry."""
+    """One role of a manifest.
+
+    Args:
+        assignment: has the name of the holder as its `group`, also for a user.
+        backend: has no name if a project grants the role by itself.
+        holder_domain: is empty if the group's backend is not among the manifests.
+        path: leads to the entry.
+    """
 
     assignment: Assignment
     backend: Key
-    group_domain: str
+    holder_domain: str
     manifest: Manifest
     path: str
+    kind: HolderKind = "group"
 
 
 def declared_roles(manifests: Sequence[Manifest]) -> Iterator[DeclaredRole]:
@@ -37,13 +47,11 @@ def declared_roles(manifests: Sequence[Manifest]) -> Iterator[DeclaredRole]:
         with suppress(ValidationError):
             project = PROJECT.parse(item.object)
             target = Project(project.spec.domain_name, project.project_name)
-            for index, group in enumerate(project.spec.groups or ()):
-                backend = item.key._replace(name=group.backend_ref.name)
-                for position, role in enumerate(group.roles):
-                    path = f"spec.groups[{index}].roles[{position}]"
-                    yield DeclaredRole(
-                        Assignment(group.name, role, target), backend, domains.get(backend, ""), item, path
-                    )
+            for role in file_roles(project.spec):
+                backend = item.key._replace(name=role.backend)
+                assignment = Assignment(role.name, role.role, target, expires_at=role.expires_at)
+                domain = role.domain or domains.get(backend, "")
+                yield DeclaredRole(assignment, backend, domain, item, role.role_path, role.kind)
 
 
 def _of_kind(manifests: Iterable[Manifest], kind: str) -> Iterator[Manifest]:

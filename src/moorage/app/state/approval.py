@@ -9,7 +9,7 @@ from typing import Final
 
 from moorage.app.plan.changes import Change
 from moorage.app.plan.file_changes import FileComparison
-from moorage.app.plan.overlay import created_id, directory_group_id
+from moorage.app.plan.overlay import assumed_id, created_id
 from moorage.app.plan.resources import Resources
 from moorage.app.plan.transport import Query, is_group_lookup, named_objects
 from moorage.core.meta import JsonObject
@@ -22,8 +22,8 @@ _ID: Final = re.compile(r"[0-9a-f]{32,}")
 class Approval:
     """Each change that is not held allows one successful request with the same method, path and body.
 
-    A plan can only assume the IDs of new objects, and of the groups of a directory that Keystone cannot use yet.
-    Keystone's responses show which real ID each of them stands for.
+    A plan can only assume the IDs of new objects, and of the users and groups of a directory that Keystone cannot use
+    yet. Keystone's responses show which real ID each of them stands for.
     """
 
     def __init__(self, changes: Sequence[Change]) -> None:
@@ -46,10 +46,10 @@ class Approval:
                 self._note_id(created["id"], created_id(path, body[kind]))
 
     def note_read(self, path: str, query: Query, response: JsonObject) -> None:
-        if is_group_lookup(path, query):
-            for _, group in named_objects(response):
-                if is_mapped_id(group["id"]):
-                    self._note_id(group["id"], directory_group_id(query))
+        if is_group_lookup(path, query) or (path == "/users" and "domain_id" in query):
+            for _, holder in named_objects(response):
+                if is_mapped_id(holder["id"]):
+                    self._note_id(holder["id"], assumed_id({"name": holder["name"], **query}))
 
     def unplanned_files(self, planned_from: Resources, cache: Caches) -> list[Change]:
         """List the file changes that the approved plan did not show.

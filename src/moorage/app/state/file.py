@@ -38,6 +38,7 @@ class Past(BaseModel):
     providers: dict[str, list[dict[str, Any]]] = {}
     projects: list[dict[str, Any]] = []
     members: dict[str, list[dict[str, Any]]] = {}
+    direct_roles: dict[str, list[dict[str, Any]]] = {}
     volume_types: dict[str, list[str]] = {}
 
     def joined(self, other: Past) -> Past:
@@ -51,6 +52,7 @@ class Past(BaseModel):
                 "providers": lists(self.providers, other.providers),
                 "projects": [*self.projects, *other.projects],
                 "members": lists(self.members, other.members),
+                "direct_roles": lists(self.direct_roles, other.direct_roles),
                 "volume_types": lists(self.volume_types, other.volume_types),
             }
         )

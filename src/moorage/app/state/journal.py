@@ -173,5 +173,5 @@ def _lasting_part(obj: JsonObject) -> JsonObject:
 
 def _settings(state: State) -> list[object]:
     """Return the parts that a copy of the state must have, to revoke roles and hold changes back correctly."""
-    recorded = ("accepted", "applied", "adoption", "projectID")
+    recorded = ("accepted", "applied", "adoption", "expiries", "projectID")
     return [state.keystone, *((key_of(obj), obj["spec"], *map(obj["status"].get, recorded)) for obj in state.resources)]

@@ -22,6 +22,8 @@ def project_removals(old: Sequence[JsonObject], new: Sequence[JsonObject]) -> Pa
 
         if members := list(_removed_members(project, successor)):
             removed.members[_id(project)] = members
+        if roles := list(_removed_direct_roles(project, successor)):
+            removed.direct_roles[_id(project)] = roles
         if types := [
             name for name in _applied(project, "volumeTypes") if name not in _applied(successor, "volumeTypes")
         ]:
@@ -53,6 +55,8 @@ def _restored(project: JsonObject, undone: Sequence[Past]) -> JsonObject:
     applied: JsonObject = {}
     if members:
         applied["members"] = _applied(project, "members") + members
+    if roles := [item for past in undone for item in past.direct_roles.get(_id(project), ())]:
+        applied["directRoles"] = _applied(project, "directRoles") + roles
     if types:
         applied["volumeTypes"] = sorted({*_applied(project, "volumeTypes"), *types})
     return dict(merge_patch(project, {"status": {"applied": applied}})) if applied else project
@@ -65,6 +69,13 @@ def _removed_members(project: JsonObject, successor: JsonObject) -> Iterator[Jso
     for member in _applied(project, "members"):
         if roles := {name: id for name, id in member["roles"].items() if (member["id"], id) not in kept}:
             yield member | {"roles": roles}
+
+
+def _removed_direct_roles(project: JsonObject, successor: JsonObject) -> Iterator[JsonObject]:
+    kept = {(item.get("id"), item.get("roleID")) for item in _applied(successor, "directRoles")}
+    return (
+        item for item in _applied(project, "directRoles") if "id" in item and (item["id"], item["roleID"]) not in kept
+    )
 
 
 def _applied(project: JsonObject, name: str) -> list[Any]:

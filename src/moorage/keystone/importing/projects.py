@@ -7,19 +7,21 @@ from typing import Final, NamedTuple
 
 from moorage.core.meta import JsonObject
 from moorage.core.yamlwrite import OneLine
-from moorage.keystone.backend.reconcile.roles.project_entries import group_check
+from moorage.keystone.backend_settings.markers import owner_of
 from moorage.keystone.project import markers
 from moorage.keystone.project.cloud import SHARED_FOR, Cloud
 from moorage.keystone.project.lookup import why_protected
+from moorage.keystone.project.membership.holders import RECHECKED_EVERY, Holders
 from moorage.keystone.project.services.quotas import read_defaults, read_quota
 from moorage.keystone.project.services.volume_types import read_types
 from moorage.keystone.roles.allowed_roles import AllowedRoles
+from moorage.keystone.roles.backend_groups import group_check
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.project import Service
-from moorage.openstack.identity.access import scope_in
+from moorage.openstack.identity.access import Grant, HolderKind, any_grant_in
 from moorage.openstack.identity.administrators import CLOUD_WIDE_ROLES
 from moorage.openstack.identity.catalog import Endpoint
-from moorage.openstack.identity.client import Identity
+from moorage.openstack.identity.directory import is_mapped_id
 from moorage.openstack.identity.names import folded
 from moorage.openstack.identity.projects import Project
 
@@ -62,62 +64,83 @@ def why_not_ordinary(draft: Draft, protected: dict[str, str]) -> str:
 
 
 async def add_roles(
-    identity: Identity,
+    holders: Holders,
     drafts: Sequence[Draft],
     backends: Mapping[str, Sequence[KeystoneIdentityBackend]],
     allowed: AllowedRoles,
     keystone_label: str,
 ) -> None:
-    """Add the roles of groups. `backends` are listed by the ID of their domain."""
+    """Add the roles of groups and users. `backends` are listed by the ID of their domain."""
+    identity = holders.cloud.identity
     ids = await identity.access.roles()
     names = {id: name for name, id in ids.items()}
     (cloud_wide,) = await identity.access.roles_implying(CLOUD_WIDE_ROLES)
 
     by_project = defaultdict(list)
-    for item in await identity.access.assignments():
-        by_project[item["scope"].get("project", {}).get("id")].append(item)
+    for grant in map(any_grant_in, await identity.access.assignments(rechecks_system=False)):
+        by_project[grant.scope.kind, grant.scope.id].append(grant)
 
     for draft in drafts:
-        assignments = by_project[draft.project.id]
-        if direct := sum("user" in item for item in assignments):
-            listing = f"openstack role assignment list --names --project {draft.project.id}"
-            draft.leave_out(f"direct roles of users ({direct})", f"a file lists only groups. See `{listing}`")
+        by_holder: dict[tuple[HolderKind, str, str, str], list[str]] = defaultdict(list)
+        for grant in by_project["project", draft.project.id]:
+            holder = await holders.find(grant.kind, grant.holder)
+            role = names.get(grant.role, "")
 
-        by_group = defaultdict(list)
-        for item in (item for item in assignments if "group" in item):
-            id = item["group"]["id"]
-            group = await identity.access.find("group", id)
-            role = names.get(item["role"]["id"], "")
-
-            label = f"role {role or item['role']['id']!r} of group {group.get('name', id)!r}"
-            if why := _why_not_declarable(item, role, cloud_wide):
-                draft.leave_out(label, f"{why}, so only a backend's spec.groups can declare it")
+            label = f"role {role or grant.role!r} of {grant.kind} {holder.get('name', grant.holder)!r}"
+            if why := _why_not_declarable(grant, role, cloud_wide):
+                owner = "only a backend's spec.groups" if grant.kind == "group" else "no file"
+                draft.leave_out(label, f"{why}, so {owner} can declare it")
+            elif not holder:
+                draft.leave_out(label, f"Keystone cannot find that {grant.kind}. To revoke it: {grant.removal_command}")
             elif not allowed.allows_among(role, ids):
                 draft.leave_out(label, f"{allowed.refusal(role, keystone_label)}. Then add it to this file")
             else:
-                by_group[group.get("name", id), group.get("domain_id", "")].append(role)
+                by_holder[grant.kind, holder["name"], holder["domain_id"], grant.holder].append(role)
 
-        for (name, domain), roles in sorted(by_group.items()):
-            _add_group(draft, name, sorted(roles), backends.get(domain, ()))
+        for (kind, name, domain, id), roles in sorted(by_holder.items()):
+            label = f"the roles of {kind} {name!r}"
+            source = await _source_of(holders, kind, await holders.find(kind, id), backends.get(domain, ()))
+            if isinstance(source, str):
+                draft.leave_out(label, source)
+            else:
+                draft.parts.append(Part(label, (f"{kind}s",), [OneLine(**source, roles=sorted(roles))]))
 
 
-def _why_not_declarable(assignment: JsonObject, global_role: str, cloud_wide: set[str]) -> str:
-    if assignment["role"]["id"] in cloud_wide:
+def _why_not_declarable(grant: Grant, global_role: str, cloud_wide: set[str]) -> str:
+    if grant.role in cloud_wide:
         return "it reaches beyond the project"
-    if scope_in(assignment["scope"]).inherited:
+    if grant.scope.inherited:
         return "it is inherited"
     return "" if global_role else "it is domain-specific"
 
 
-def _add_group(draft: Draft, name: str, roles: list[str], backends: Sequence[KeystoneIdentityBackend]) -> None:
-    label = f"the roles of group {name!r}"
-    backend = next((item for item in backends if not group_check(item)(name)), None)
-    if backend is None:
-        draft.leave_out(label, "no backend in the manifests has this group")
-        return
+async def _source_of(
+    holders: Holders, kind: HolderKind, holder: JsonObject, backends: Sequence[KeystoneIdentityBackend]
+) -> JsonObject | str:
+    """Return the lines of an entry that lead to this holder, or why none do."""
+    name, domain_id = holder["name"], holder["domain_id"]
+    if kind == "group" and (backend := next((item for item in backends if not group_check(item)(name)), None)):
+        return {"backendRef": {"name": backend.metadata.name}, "name": name}
 
-    entry = OneLine(backendRef={"name": backend.metadata.name}, name=name, roles=roles)
-    draft.parts.append(Part(label, ("groups",), [entry]))
+    domain = await holders.find("domain", domain_id)
+    if kind == "group":
+        has_other_backend = not backends and owner_of(await holders.cloud.identity.domain(domain_id))
+        if (
+            is_mapped_id(holder["id"])
+            or has_other_backend
+            or any(item.spec.role_ownership == "All" for item in backends)
+        ):
+            return "no backend in the manifests has this group"
+    elif [item["id"] for item in await holders.named(kind, domain_id, name, RECHECKED_EVERY)] != [holder["id"]]:
+        return "that name does not single out the user"
+    return {"name": name, "domainName": domain["name"]}
+
+
+def add_place(draft: Draft, projects: Mapping[str, Project]) -> None:
+    """Add the parent and the tags. `projects` are all of the cloud's, by ID."""
+    if parent := projects.get(draft.project.parent_id):
+        draft.parts.append(Part("the parent", ("parent",), parent.name))
+    draft.parts += (Part(f"tag {tag!r}", ("tags",), [tag]) for tag in sorted(draft.project.tags))
 
 
 async def add_quotas(cloud: Cloud, draft: Draft, service: Service, endpoints: Sequence[Endpoint]) -> None:

@@ -1,5 +1,6 @@
 """Default and validate a KeystoneProject, without connecting to its Keystone."""
 
+from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
@@ -7,12 +8,22 @@ from typing import Final
 from pydantic import ValidationError
 
 from moorage.core.invisible import has_invisible
-from moorage.core.meta import JsonObject, key_of, text_at
+from moorage.core.meta import JsonObject, key_of
 from moorage.core.spelling import did_you_mean
-from moorage.keystone.connection.reference import keystone_id, keystone_reference
+from moorage.keystone.connection.reference import keystone_reference
+from moorage.keystone.roles.allowed_parents import why_parent_is_refused
 from moorage.keystone.roles.allowed_roles import AllowedRoles, is_cloud_wide
-from moorage.keystone.roles.project_roles import declared_groups
-from moorage.keystone.types.project import KIND, MAX_NAME_LENGTH, KeystoneProject, Quotas, Spec
+from moorage.keystone.roles.expiry import Term, check_terms
+from moorage.keystone.roles.project_members import file_roles
+from moorage.keystone.types.project import (
+    KIND,
+    MAX_NAME_LENGTH,
+    KeystoneProject,
+    ProjectGroup,
+    ProjectUser,
+    Quotas,
+    Spec,
+)
 from moorage.openstack.identity.administrators import RESERVED_PROJECTS
 from moorage.openstack.identity.names import folded
 from moorage.runtime.validation import validate_model, with_defaults
@@ -20,10 +31,15 @@ from moorage.schema.fielderror import FieldError, duplicate, forbidden, invalid,
 from moorage.schema.review import Admission, Finding, LateRefusal, Remark, Review, Verdict
 
 from .edits import edit_warnings
+from .indices import name_of
+from .markers import is_own_tag
 from .services.admission import check_quotas
 
 _MAX_CHARACTER: Final = "\uffff"
 """Keystone's tables in MySQL store at most three bytes per character."""
+_MAX_DIRECT_ROLES: Final = 2000
+"""The status records each, and must fit into etcd."""
+_MAX_TAG_LENGTH: Final = 255
 
 
 def default(obj: JsonObject) -> JsonObject:
@@ -31,6 +47,7 @@ def default(obj: JsonObject) -> JsonObject:
 
 
 def validate(review: Review) -> Verdict:
+    old = _stored(review)
     return validate_model(
         KIND,
         review,
@@ -38,13 +55,26 @@ def validate(review: Review) -> Verdict:
             *_check_name(project),
             *_check_unique(review),
             *_check_deletion(project.spec),
-            *_check_groups(project.spec),
-            *_check_roles(project.spec, review),
+            *_check_parent(project, old, review.parent),
+            *_check_tags(project.spec),
+            *_check_members(project.spec),
+            *_check_roles(project.spec, old, review.parent),
+            *check_terms(_terms(project), _terms(old), review.now),
             *check_quotas(project.spec.quotas or Quotas()),
             *_check_volume_types(project.spec),
-            *_check_edit(review, project),
+            *(edit_warnings(old, project) if old else ()),
         ],
     )
+
+
+def _stored(review: Review) -> KeystoneProject | None:
+    with suppress(ValidationError):  # a stored object may violate the schema
+        return KIND.parse(review.old) if review.old else None
+    return None
+
+
+def _terms(project: KeystoneProject | None) -> list[Term]:
+    return [item.term for item in file_roles(project.spec)] if project else []
 
 
 def _check_text(path: str, text: str) -> Iterator[FieldError]:
@@ -69,16 +99,10 @@ def _check_name(project: KeystoneProject) -> Iterator[FieldError]:
         yield invalid(path, name, "is the name of the administrator's or the services' project; choose another")
 
 
-def _place(project: JsonObject) -> list[str]:
-    """Identify the project that a resource declares. MariaDB ignores the letter case and the accents of names."""
-    name = text_at(project, "spec", "name") or text_at(project, "metadata", "name")
-    return [folded(f"{keystone_id(project)}/{text_at(project, 'spec', 'domainName')}/{name}")]
-
-
 def _check_unique(review: Review) -> Iterator[FieldError]:
     own = review.object
     for other in review.siblings:
-        if key_of(other).name != key_of(own).name and _place(other) == _place(own):
+        if key_of(other).name != key_of(own).name and name_of(other) == name_of(own):
             why = (
                 f"KeystoneProject {key_of(other).name} already declares this project; edit that, or choose another"
                 " name. To replace that resource, remove it first, and add this one with mode: Adopt in a later change"
@@ -86,50 +110,83 @@ def _check_unique(review: Review) -> Iterator[FieldError]:
             yield forbidden("spec.name", why)
 
 
-def _check_edit(review: Review, project: KeystoneProject) -> Iterator[str]:
-    with suppress(ValidationError):  # a stored object may violate the schema
-        yield from edit_warnings(KIND.parse(review.old), project) if review.old else ()
-
-
 def _check_deletion(spec: Spec) -> Iterator[FieldError]:
     if spec.mode == "Adopt" and spec.deletion_policy == "Delete":
         yield forbidden("spec.deletionPolicy", "an adopted project is never deleted; remove this field")
 
 
-def _check_groups(spec: Spec) -> Iterator[FieldError]:
+def _check_parent(
+    project: KeystoneProject, old: KeystoneProject | None, keystone: JsonObject | None
+) -> Iterator[Finding]:
+    spec = project.spec
+    if spec.parent is None:
+        return
+
+    yield from _check_text("spec.parent", spec.parent)
+    if folded(spec.parent) == folded(project.project_name):
+        yield invalid("spec.parent", spec.parent, "is the project's own name; name another project")
+
+    is_created = spec.mode != "Adopt" and not (old and old.spec.parent == spec.parent)
+    if is_created and (why := why_parent_is_refused(spec, keystone)):
+        yield _late_refusal(f"spec.parent: {why}", keystone)
+
+
+def _late_refusal(message: str, keystone: JsonObject | None) -> str:
+    return Remark(message) if keystone is None else LateRefusal(message)  # the Keystone may be in another folder
+
+
+def _check_tags(spec: Spec) -> Iterator[FieldError]:
     seen = set()
-    for index, group in enumerate(spec.groups or ()):
-        path = f"spec.groups[{index}].name"
-        yield from _check_text(path, group.name)
+    for index, tag in enumerate(spec.tags or ()):
+        path = f"spec.tags[{index}]"
+        yield from _check_text(path, tag)
 
-        if (group.backend_ref.name, group.name.casefold()) in seen:
-            yield duplicate(path, group.name, "merge the two entries")
-        seen.add((group.backend_ref.name, group.name.casefold()))
-
-
-def _roles(project: JsonObject | None) -> Iterator[tuple[str, tuple[str, str, str]]]:
-    """Yield the path of each role, with the names of its backend, its group and itself."""
-    for index, group in enumerate(declared_groups(project) if project else ()):
-        for position, role in enumerate(group.roles):
-            yield f"spec.groups[{index}].roles[{position}]", (group.backend_ref.name, group.name, role)
+        if is_own_tag(tag):
+            yield forbidden(path, "the tags that start with moorage: record who owns the project; choose another")
+        if len(tag) > _MAX_TAG_LENGTH or "," in tag or "/" in tag:
+            yield invalid(path, tag, f"a tag has at most {_MAX_TAG_LENGTH} characters, and no comma or slash")
+        if folded(tag) in seen:
+            yield duplicate(path, tag, "MariaDB ignores letter case and accents; keep one spelling")
+        seen.add(folded(tag))
 
 
-def _check_roles(spec: Spec, review: Review) -> Iterator[Finding]:
-    allowed = AllowedRoles.of(review.parent)
-    stored = {entry for _, entry in _roles(review.old)}
+def _check_members(spec: Spec) -> Iterator[FieldError]:
+    """A member may have several entries, if these end at different times and share no role."""
+    entries: list[tuple[str, ProjectGroup | ProjectUser, object]] = [
+        *((f"spec.groups[{index}]", item, item.backend_ref) for index, item in enumerate(spec.groups or ())),
+        *((f"spec.users[{index}]", item, "user") for index, item in enumerate(spec.users or ())),
+    ]
+    earlier: dict[object, list[ProjectGroup | ProjectUser]] = defaultdict(list)
+    for path, entry, source in entries:
+        yield from _check_text(f"{path}.name", entry.name)
+        yield from _check_text(f"{path}.domainName", entry.domain_name) if entry.domain_name else ()
 
-    for path, entry in _roles(review.object):
-        role = entry[-1]
-        if errors := [*_check_text(path, role)]:
+        same = earlier[source, folded(entry.domain_name or ""), entry.name.casefold()]
+        if any(other.expires_at == entry.expires_at or set(other.roles) & set(entry.roles) for other in same):
+            yield duplicate(f"{path}.name", entry.name, "merge the two entries")
+        same.append(entry)
+
+    direct = sum(not item.backend for item in file_roles(spec))
+    if direct > _MAX_DIRECT_ROLES:
+        why = f"gives {direct} roles without a backend, and at most {_MAX_DIRECT_ROLES} fit"
+        yield forbidden("spec.users", f"{why}; leave out implied roles, or use a group")
+
+
+def _check_roles(spec: Spec, old: KeystoneProject | None, keystone: JsonObject | None) -> Iterator[Finding]:
+    allowed = AllowedRoles.of(keystone)
+    stored = {item.key for item in file_roles(old.spec)} if old else set()
+
+    for item in file_roles(spec):
+        role = item.role
+        if errors := [*_check_text(item.role_path, role)]:
             yield from errors
         elif is_cloud_wide(role):
             why = f"role {role} reaches beyond this project. Use manager or member, or a backend's spec.groups"
-            yield forbidden(path, why)
-        elif not allowed.allows(role) and entry not in stored:
+            yield forbidden(item.role_path, why)
+        elif not allowed.allows(role) and item.key not in stored:
             hint = did_you_mean(role, allowed.names)
             why = f"role {role!r} is unknown; {hint}" if hint else allowed.refusal(role, spec.keystone_ref.label)
-            kind = Remark if review.parent is None else LateRefusal  # the Keystone may be in another folder
-            yield kind(f"{path}: {why}")
+            yield _late_refusal(f"{item.role_path}: {why}", keystone)
 
 
 def _check_volume_types(spec: Spec) -> Iterator[FieldError]:
@@ -137,4 +194,4 @@ def _check_volume_types(spec: Spec) -> Iterator[FieldError]:
         yield from _check_text(f"spec.volumeTypes[{index}]", name)
 
 
-ADMISSION: Final = Admission(KIND, default, validate, parent=keystone_reference, meets=_place)
+ADMISSION: Final = Admission(KIND, default, validate, parent=keystone_reference, meets=lambda obj: [name_of(obj)])

@@ -12,9 +12,11 @@ from moorage.runtime.spec import Event
 
 from .cloud import Cloud
 from .decide_deletion import deletes_project
-from .lookup import INVENTORY, Inventory
+from .inventory import INVENTORY, Inventory
 from .markers import marker_of
 from .members import MemberRole
+from .membership.apply import write_roles
+from .membership.state import WriteRoles
 from .services.apply import apply_to_service
 from .services.state import SetQuota, SetTypeAccess
 from .state import CreateProject, DeleteProject, Plan, ProjectState, RevokeRole, UpdateProject
@@ -28,6 +30,8 @@ async def apply(ctx: ReconcileContext, state: ProjectState, plan: Plan) -> Proje
     if isinstance(plan, SetQuota | SetTypeAccess):
         return await apply_to_service(state, cloud, plan)
 
+    if isinstance(plan, WriteRoles):
+        return await write_roles(state, cloud, plan)
     if isinstance(plan, RevokeRole):
         return await _revoke(state, cloud, plan.role)
 
@@ -61,7 +65,7 @@ async def _create(state: ProjectState, cloud: Cloud, plan: CreateProject) -> Pro
         raise
 
     cloud.reads.forget(state.resource.key)
-    state = _with_project(state, cloud, project)
+    state = replace(_with_project(state, cloud, project), was_created=True)
     state = state.with_event("ProjectCreated", f"created {state.label} (id {project.id})")
 
     if lost := state.resource.status.project_id:

@@ -9,9 +9,10 @@ from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of
 from moorage.core.pause import is_paused
 from moorage.keystone.connection.deployed import usability
 from moorage.keystone.connection.reference import external_id, keystone_id, keystone_key, keystone_type
+from moorage.keystone.roles.expiry import recorded_times
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
-from moorage.keystone.types.project import FINALIZER, KIND
+from moorage.keystone.types.project import FINALIZER, KIND, PROJECT_READY
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.resources import SECRETS
 from moorage.runtime.clusters.placement import Parent, Placement
@@ -21,8 +22,9 @@ from moorage.runtime.spec import Caches, ControllerSpec, Watch, by_index, no_key
 from .apply import apply
 from .cloud import reads_of
 from .decide import decide
-from .indices import BY_KEYSTONE, INDICES
-from .lookup import INVENTORY
+from .indices import BY_KEYSTONE, BY_NAME, BY_PARENT, INDICES, name_of, parent_of
+from .inventory import INVENTORY
+from .membership.observe import GRANTS
 from .observe import observe
 from .ownership import reclaimed_ids
 from .report import report
@@ -65,9 +67,25 @@ def _binding(backend: JsonObject) -> tuple[object, ...]:
     return status.get("domainID"), status.get("observedGeneration"), reclaimed_ids([backend])
 
 
+def _relatives(old: JsonObject | None, new: JsonObject | None, caches: Caches) -> Iterable[Key]:
+    """Yield the children that wait for a project to exist or be enabled, and the parent that waits for its removal."""
+    project = new or old or {}
+    if new is None:
+        return [key_of(item) for item in caches.list(KIND.resource, index=BY_NAME, value=parent_of(project))]
+    if old is not None and _project_state(old) != _project_state(new):
+        return [key_of(item) for item in caches.list(KIND.resource, index=BY_PARENT, value=name_of(project))]
+    return ()
+
+
+def _project_state(project: JsonObject) -> object:
+    ready = conditions.find(conditions.from_wire(status_of(project).get("conditions")), PROJECT_READY)
+    return ready and ready.message
+
+
 def _forget_reads(ctx: ReconcileContext, project: JsonObject) -> None:
     reads = reads_of(ctx, project)
     reads.forget(INVENTORY)
+    reads.forget(GRANTS)
     reads.forget(key_of(project))
 
 
@@ -83,11 +101,13 @@ CONTROLLER: Final[ControllerSpec[ProjectState, Plan]] = ControllerSpec(
         Watch(KEYSTONE.resource, by_index(KIND.resource, BY_KEYSTONE, lambda obj: str(key_of(obj))), _keystone_changed),
         Watch(EXTERNAL.resource, by_index(KIND.resource, BY_KEYSTONE, external_id), _keystone_changed),
         Watch(BACKEND.resource, no_keys, keys_of_change=_affected_by_backend),
+        Watch(KIND.resource, no_keys, keys_of_change=_relatives),
         Watch(SECRETS, no_keys),
     ),
     indices=INDICES,
     rounds=400,  # one for each volume type and quota, in each region
     forget_reads=_forget_reads,
+    deadlines=lambda project, _caches: recorded_times(project),
     server=lambda project, _caches: keystone_id(project),
     paused_with=lambda project, caches: [caches.get(keystone_type(project), keystone_key(project))],
     placement=Placement(parent=Parent(KEYSTONE.resource, "keystoneRef"), left_behind="the project stays enabled"),

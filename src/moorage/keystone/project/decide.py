@@ -15,7 +15,7 @@ from moorage.runtime.spec import Finalized
 from .decide_deletion import deletion_step
 from .decide_roles import role_step
 from .holds import NOT_DISABLED
-from .markers import Retention, marked_tags, marker_of
+from .markers import TAGS_PER_PROJECT, Retention, marked_tags, marker_of, with_declared_tags
 from .ownership import is_adopted, own_marker
 from .retention import why_children_block
 from .services.decide import POLL, declared_keys, quota_step, type_step
@@ -24,7 +24,7 @@ from .state import CreateProject, Plan, ProjectState, UpdateProject
 type RuleResult = Plan | Outcome | None
 
 HEALTHY_POLL: Final = 120.0
-RECORDING: Final = Waiting("Provisioning", "the quotas and volume types are about to be checked", after=0.0, keep=True)
+RECORDING: Final = Waiting("Provisioning", "the next step waits until the status records it", after=0.0, keep=True)
 
 
 def decide(state: ProjectState) -> Plan | Outcome | Finalized:
@@ -56,15 +56,28 @@ def attribute_changes(state: ProjectState, project: Project) -> dict[str, object
     enabled = (project.enabled or is_restored) if spec.enabled is None else spec.enabled
 
     changes: dict[str, object] = {}
-    if enabled != project.enabled and not state.enabled_children:
+    is_blocked = _has_disabled_parent(state) if enabled else bool(state.enabled_children)
+    if enabled != project.enabled and not is_blocked:
         changes["enabled"] = enabled
     if spec.description not in (None, project.description):
         changes["description"] = spec.description
 
-    tags = marked_tags(project, marker)
-    if set(tags) != set(project.tags) and not is_adopted(resource, project):
+    tags = _desired_tags(state, project)
+    if set(tags) != set(project.tags) and len(tags) <= TAGS_PER_PROJECT:
         changes["tags"] = tags
     return changes
+
+
+def _desired_tags(state: ProjectState, project: Project) -> list[str]:
+    resource = state.resource
+    tags = with_declared_tags(project.tags, resource)
+    if is_adopted(resource, project):
+        return tags
+    return marked_tags(tags, own_marker(resource, state.claimant, marker_of(project)))
+
+
+def _has_disabled_parent(state: ProjectState) -> bool:
+    return state.parent is not None and not state.parent.enabled
 
 
 def has_declared_name(resource: KeystoneProject, project: Project) -> bool:
@@ -107,9 +120,23 @@ def project_exists(state: ProjectState) -> RuleResult:
         why = f"{state.label} does not exist, and an adopted project is never created. Correct spec.name"
         return Waiting("ProjectNotFound", why, after=POLL)
 
+    if state.parent_fault:
+        return state.parent_fault
+    if spec.users and not (resource.applied.is_new or resource.status.project_id):
+        return RECORDING  # or else a crash after the creation would look like a lost status
+
     fields = {"name": resource.project_name, "domain_id": state.domain_id, "enabled": spec.enabled is not False}
     description = {} if spec.description is None else {"description": spec.description}
-    return CreateProject(fields | description | {"tags": own_marker(resource, state.claimant, None).tags})
+    parent = {"parent_id": state.parent.id} if state.parent else {}
+    tags = marked_tags(with_declared_tags((), resource), own_marker(resource, state.claimant, None))
+    return CreateProject(fields | description | parent | {"tags": tags})
+
+
+def return_is_recorded(state: ProjectState) -> RuleResult:
+    """Record the users of a kept project while its tags still show why they have no roles."""
+    marker = marker_of(state.found) if state.found else None
+    is_returning = marker is not None and marker.retention is not None and not state.resource.status.project_id
+    return RECORDING if is_returning and state.resource.spec.users else None
 
 
 def attributes_are_current(state: ProjectState) -> RuleResult:
@@ -133,10 +160,27 @@ def suspension_is_possible(state: ProjectState) -> RuleResult:
     return Waiting(NOT_DISABLED, why_children_block(state), after=POLL) if state.enabled_children else None
 
 
+def tags_fit(state: ProjectState) -> RuleResult:
+    assert state.found is not None
+    if len(_desired_tags(state, state.found)) <= TAGS_PER_PROJECT:
+        return None
+
+    why = f"spec.tags: Keystone allows {TAGS_PER_PROJECT} tags, and {state.label} has others. Remove some"
+    return Waiting("TooManyTags", why, after=POLL)
+
+
+def parent_is_as_declared(state: ProjectState) -> RuleResult:
+    return state.parent_fault
+
+
 def project_is_usable(state: ProjectState) -> RuleResult:
     assert state.found is not None
     if state.found.enabled or state.resource.spec.enabled is False:
         return None
+
+    if state.parent and not state.parent.enabled:
+        why = f"{state.label} cannot be enabled while its parent {state.parent.name!r} is disabled"
+        return Waiting("ParentDisabled", why, after=POLL)
 
     why = f"{state.label} is disabled. Set spec.enabled to true to enable it, or to false to keep it suspended"
     return Waiting("ProjectDisabled", why, after=HEALTHY_POLL)
@@ -147,10 +191,13 @@ PROJECT_RULES: Final = (
     last_write_worked,
     project_is_ours,
     project_exists,
+    return_is_recorded,
     attributes_are_current,
     name_is_current,
     suspension_is_possible,
     project_is_usable,
+    tags_fit,
+    parent_is_as_declared,
 )
 
 

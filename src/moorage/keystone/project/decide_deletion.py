@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from moorage.core.listing import join_limited
 from moorage.core.outcome import Outcome, Waiting
 from moorage.keystone.connection.fault import Fault
 from moorage.keystone.connection.reference import NO_CREDENTIAL, NO_KEYSTONE
@@ -9,6 +10,7 @@ from moorage.runtime.spec import Event, Finalized
 
 from .decide_roles import role_step
 from .holds import KEEP_IT, held_change
+from .membership.state import NAMED_ROLES, WriteRoles
 from .retention import is_closed, retention_changes
 from .services.decide import POLL
 from .state import DeleteProject, Plan, ProjectState, RevokeRole, UpdateProject
@@ -28,7 +30,7 @@ def deletion_step(state: ProjectState) -> Plan | Outcome | Finalized:
         return UpdateProject(changes)
 
     roles = role_step(state)
-    if isinstance(roles, RevokeRole):
+    if isinstance(roles, RevokeRole | WriteRoles):
         return roles
     if held := held_change(state):
         return Waiting(DELETING, held.message, after=POLL)
@@ -39,6 +41,9 @@ def deletion_step(state: ProjectState) -> Plan | Outcome | Finalized:
         return Finalized((*state.events, *_kept(state)))
     if state.failure is not None:
         return Waiting(DELETING, f"{state.failure.message}. {KEEP_IT}", after=POLL)
+    if state.children:
+        why = f"Keystone cannot delete {state.label} while it has the child projects {join_limited(state.children, 3)}"
+        return Waiting(DELETING, f"{why}. {KEEP_IT}", after=POLL)
     if state.contents is None:
         return Waiting(DELETING, "the project's contents are about to be checked", after=0.0)
     return DeleteProject()
@@ -60,4 +65,7 @@ def _kept(state: ProjectState) -> tuple[Event, ...]:
         return ()
 
     how = "without its declared roles" if state.found.enabled else "disabled"
-    return (Event("Normal", "ProjectRetained", f"{state.label} (id {state.found.id}) is kept with its data, {how}"),)
+    message = f"{state.label} (id {state.found.id}) is kept with its data, {how}"
+    if state.found.enabled and state.membership and (others := state.membership.remaining):
+        return (Event("Warning", "ProjectRetained", f"{message}. These stay: {join_limited(others, NAMED_ROLES)}"),)
+    return (Event("Normal", "ProjectRetained", message),)

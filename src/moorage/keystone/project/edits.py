@@ -2,13 +2,17 @@
 
 from collections.abc import Iterator, Sequence
 
+from moorage.keystone.roles.project_members import file_roles
 from moorage.keystone.types.project import KeystoneProject
 
 
 def edit_warnings(old: KeystoneProject, new: KeystoneProject) -> Iterator[str]:
     """An empty list and a stated name are deliberate, while a missing one may be a lost line."""
-    if new.spec.groups is None and _roles(old):
+    had_roles = {item.kind for item in file_roles(old.spec)}
+    if new.spec.groups is None and "group" in had_roles:
         yield "spec.groups: no role is left, so all members lose their access; if you mean that, write groups: []"
+    if new.spec.users is None and "user" in had_roles:
+        yield "spec.users: no role is left, so all single users lose their access; if you mean that, write users: []"
 
     if old.project_name == new.project_name:
         return
@@ -39,8 +43,8 @@ def replacement_warnings(new: KeystoneProject, removed: Sequence[KeystoneProject
             )
 
 
-def _roles(project: KeystoneProject) -> set[tuple[str, str, str]]:
-    return {(group.backend_ref.name, group.name, role) for group in project.spec.groups or () for role in group.roles}
+def _roles(project: KeystoneProject) -> set[str]:
+    return {item.key for item in file_roles(project.spec)}
 
 
 def _team(project: KeystoneProject) -> tuple[object, ...]:

@@ -1,4 +1,4 @@
-"""Every reason for which a KeystoneProject holds back its deletion, or the removal of a role."""
+"""Every reason for which a KeystoneProject holds back its deletion or a change of roles."""
 
 from typing import Final
 
@@ -6,9 +6,11 @@ from moorage.core import holds
 from moorage.core.digest import json_digest
 from moorage.core.edits import HeldChange
 from moorage.core.listing import join_limited
+from moorage.keystone.backend_settings.causes import REVOKES_ROLES
 from moorage.keystone.connection.reference import NO_CREDENTIAL
 
 from .members import Standing
+from .membership.state import digest_of
 from .retention import retention_changes, why_children_block
 from .state import ProjectState
 
@@ -16,6 +18,10 @@ NOT_EMPTY: Final = "ProjectNotEmpty"
 NOT_INSPECTED: Final = "ServiceNotInspected"
 NOT_DISABLED: Final = "ProjectNotDisabled"
 STILL_DECLARED: Final = "RoleStillDeclared"
+ROLE_WITHHELD: Final = "RoleWithheld"
+UNDECLARED_ROLE: Final = "UndeclaredRole"
+_SHOWN: Final = 40
+"""Even long names then fit into a condition's message."""
 KEEP_IT: Final = "To keep it instead, set spec.deletionPolicy to Retain"
 _IF_FORCED: Final = "A force leaves the project enabled, with the roles that users have directly or on its children"
 
@@ -43,6 +49,52 @@ def backend_declares_removed_role(state: ProjectState) -> HeldChange | None:
     return HeldChange(STILL_DECLARED, revision, message)
 
 
+def user_lost_role(state: ProjectState) -> HeldChange | None:
+    """Object to granting a user a role that someone may have revoked. A force confirms it once."""
+    withheld = state.membership.direct.withheld if state.membership else []
+    if not withheld:
+        return None
+
+    confirmations = sorted((digest_of(item.grant), item.record.confirmations or 0) for item in withheld if item.grant)
+    lines = join_limited([f"{item.role} in {item.role.path}" for item in withheld], _SHOWN)
+    message = (
+        f"Keystone lacks {lines}. It was revoked outside Moorage, or Moorage has no record of this project, so it is"
+        " not granted until you confirm it. If the user has left, delete the entry"
+    )
+    return HeldChange(ROLE_WITHHELD, f"confirm-{json_digest(confirmations)[:8]}", message)
+
+
+def ownership_revokes_roles(state: ProjectState) -> HeldChange | None:
+    membership = state.membership
+    if membership is None or not state.claims_all_roles or membership.owns_all or not membership.revocable:
+        return None
+
+    revision = f"ownership-{json_digest(sorted(digest_of(item.grant) for item in membership.revocable))[:8]}"
+    message = (
+        f"roleOwnership All is not in effect yet, because it would revoke {join_limited(membership.revocable, _SHOWN)}."
+        " Declare these, or revoke them"
+    )
+    return HeldChange(REVOKES_ROLES, revision, message, ("spec.roleOwnership",))
+
+
+def role_is_in_no_file(state: ProjectState) -> HeldChange | None:
+    """Report the roles that have appeared since the first comparison. A force accepts them."""
+    membership = state.membership
+    if membership is None or state.terminating:
+        return None
+
+    drift = [item for item in membership.drift if item.spared or not membership.owns_all]
+    if not drift:
+        return None
+
+    revision = f"accept-{json_digest(sorted(digest_of(item.grant) for item in drift))[:8]}"
+    message = (
+        f"no file gives {join_limited(drift, _SHOWN)} on {state.label}. Declare each, or revoke it, as with"
+        f" `{drift[0].grant.removal_command}`. A force accepts them, and they stay"
+    )
+    return HeldChange(UNDECLARED_ROLE, revision, message)
+
+
 def project_cannot_be_disabled(state: ProjectState) -> HeldChange | None:
     why = _why_not_closed(state) if state.terminating else ""
     return HeldChange(NOT_DISABLED, _deletion_revision(state), f"{why}. {_IF_FORCED}") if why else None
@@ -56,9 +108,16 @@ def service_cannot_be_inspected(state: ProjectState) -> HeldChange | None:
     return HeldChange(NOT_INSPECTED, _deletion_revision(state), why)
 
 
+ROLE_CHECKS: Final[holds.Checks[ProjectState]] = (
+    # Access that should not exist is reported before access that is missing.
+    backend_declares_removed_role,
+    ownership_revokes_roles,  # before the next, because its force revokes those roles
+    role_is_in_no_file,
+    user_lost_role,
+)
 CHECKS: Final[holds.Checks[ProjectState]] = (
     project_has_data,  # first, because known data can never be forced
-    backend_declares_removed_role,
+    *ROLE_CHECKS,
     # One force covers both of these, so the access is reported before the data that may not exist.
     project_cannot_be_disabled,
     service_cannot_be_inspected,

@@ -1,10 +1,7 @@
 """Find the project of a resource in Keystone, and check that the resource may have it."""
 
 from collections import defaultdict
-from collections.abc import Iterable
-from contextlib import suppress
-from dataclasses import dataclass, field, replace
-from typing import Final
+from dataclasses import replace
 
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, key_of, text_at
@@ -16,78 +13,19 @@ from moorage.keystone.types.project import KIND, PROJECT_READY, KeystoneProject
 from moorage.openstack.identity.access import scope_in
 from moorage.openstack.identity.administrators import RESERVED_PROJECTS
 from moorage.openstack.identity.client import Identity
-from moorage.openstack.identity.errors import IncompleteList
 from moorage.openstack.identity.names import folded
 from moorage.openstack.identity.projects import Project
 
 from .cloud import SHARED_FOR, Cloud
-from .decide import attribute_changes, has_declared_name
+from .decide import RECORDING, attribute_changes, has_declared_name
+from .decide_deletion import deletes_project
+from .hierarchy import with_new_parent, with_own_parent
 from .indices import BY_PROJECT_ID
-from .markers import marker_of, owner_name, owner_tag, owner_tag_of
+from .inventory import INVENTORY, Inventory, read_inventory
+from .markers import marker_of, owner_name
 from .ownership import Claim, claim_to
 from .services.decide import POLL
-from .state import ProjectState
-
-INVENTORY: Final = "inventory"
-
-
-@dataclass
-class Inventory:
-    """A cloud's domains and projects, from one list of each. It is empty if Keystone truncates those."""
-
-    domains: dict[str, str] = field(default_factory=dict)
-    is_complete: bool = False
-    _by_id: dict[str, Project] = field(default_factory=dict)
-    _ids: dict[tuple[str, str], set[str]] = field(default_factory=lambda: defaultdict(set))
-
-    def note(self, project: Project) -> None:
-        self._by_id[project.id] = project
-        self._ids[project.domain_id, folded(project.name)].add(project.id)
-        self._ids[project.domain_id, owner_tag_of(project)].add(project.id)
-
-    def discard(self, id: str) -> None:
-        self._by_id.pop(id, None)
-
-    def get(self, id: str) -> Project | None:
-        return self._by_id.get(id)
-
-    @property
-    def projects(self) -> Iterable[Project]:
-        return self._by_id.values()
-
-    def may_have(self, domain: str, name: str) -> bool:
-        """Whether Keystone may take this name for that of an existing project."""
-        is_listed = any(folded(item.name) == folded(name) for item in self._indexed(domain, folded(name)))
-        return is_listed or not self.is_complete
-
-    def created_by(self, state: ProjectState) -> Project | None:
-        """Find the project of a resource that has lost its status, whatever its name.
-
-        A kept project returns only under its own name, because a new team may reuse the name of a file.
-        """
-        resource = state.resource
-        own = [
-            project
-            for project in self._indexed(state.domain_id, owner_tag(resource.key))
-            if (marker := marker_of(project))
-            and not marker.retention
-            and claim_to(resource, project, state.claimant) is Claim.OWNED
-        ]
-        return min(own, key=lambda project: not has_declared_name(resource, project), default=None)
-
-    def _indexed(self, domain: str, key: str) -> list[Project]:
-        """An edited project is also among the results for its earlier name and tag."""
-        return [self._by_id[id] for id in sorted(self._ids.get((domain, key), ())) if id in self._by_id]
-
-
-async def read_inventory(identity: Identity) -> Inventory:
-    inventory = Inventory()
-    with suppress(IncompleteList):  # each resource then looks up its own
-        inventory.domains = {item["name"]: item["id"] for item in await identity.pages("/domains", "domains", {})}
-        for project in await identity.projects.search():
-            inventory.note(project)
-        inventory.is_complete = True
-    return inventory
+from .state import PARENT_NOT_FOUND, ProjectState
 
 
 async def with_project(state: ProjectState, cloud: Cloud, obj: JsonObject, *, is_edited: bool) -> ProjectState:
@@ -104,12 +42,14 @@ async def with_project(state: ProjectState, cloud: Cloud, obj: JsonObject, *, is
         state = replace(state, domain_id=await _domain_id(identity, inventory, resource))
         found = await _unrecorded_project(state, identity, inventory)
     if found is None:
-        return state
+        return await with_new_parent(state, cloud, obj, inventory)
 
     state = replace(state, domain_id=found.domain_id)
     if refusal := await _refusal(state, cloud, obj, found):
         return replace(state, refusal=refusal)
-    return await _with_obstacles(replace(state, found=found), identity, found)
+
+    state = await with_own_parent(replace(state, found=found), cloud, found, inventory)
+    return await _with_obstacles(state, identity, found)
 
 
 def _is_as_declared(state: ProjectState, project: Project) -> bool:
@@ -161,7 +101,7 @@ def _is_first_attempt(state: ProjectState) -> bool:
         return False
 
     stored = conditions.find(state.stored_conditions, PROJECT_READY)
-    return stored is None or stored.reason in (*UNDECIDED, "DomainNotFound")
+    return stored is None or stored.reason in (*UNDECIDED, "DomainNotFound", PARENT_NOT_FOUND, RECORDING.reason)
 
 
 async def _with_obstacles(state: ProjectState, identity: Identity, project: Project) -> ProjectState:
@@ -172,10 +112,12 @@ async def _with_obstacles(state: ProjectState, identity: Identity, project: Proj
         state = replace(state, namesake=named if named and named.id != project.id else None)
 
     is_to_be_disabled = not state.is_adopted if state.terminating else resource.spec.enabled is False
-    if is_to_be_disabled and project.enabled:
-        children = await identity.projects.search(parent_id=project.id)
-        enabled = sorted(item.name for item in children if item.parent_id == project.id and item.enabled)
-        state = replace(state, enabled_children=tuple(enabled))
+    if (is_to_be_disabled and project.enabled) or (state.terminating and deletes_project(state)):
+        children = [
+            item for item in await identity.projects.search(parent_id=project.id) if item.parent_id == project.id
+        ]
+        enabled = sorted(item.name for item in children if item.enabled and project.enabled)
+        state = replace(state, enabled_children=tuple(enabled), children=tuple(sorted(item.name for item in children)))
     return state
 
 

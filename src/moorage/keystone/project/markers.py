@@ -3,26 +3,31 @@
 They name the resource and not its UID, so that a restored file finds its project. An adopted project has none.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from enum import StrEnum
 from itertools import batched
 from typing import Final, NamedTuple
 
 from moorage.core.digest import json_digest
 from moorage.core.meta import Key
+from moorage.keystone.types.project import KeystoneProject
+from moorage.openstack.identity.names import folded
 from moorage.openstack.identity.projects import Project
 
 UNKNOWN_INSTALLATION: Final = "unknown"
 """Stands for the installation of a project whose tags name none, as release 0.9 left them."""
 MAX_BACKENDS: Final = 6
 TEAM_DIGEST_LENGTH: Final = 8
+DIGESTS_PER_TAG: Final = 30
+TAGS_PER_PROJECT: Final = 80
+"""Keystone's limit."""
 
+_PREFIX: Final = "moorage:"
 _OWNER: Final = "moorage:project:"
 _INSTALLATION: Final = "moorage:installation:"
 _RETAINED: Final = "moorage:retained:"
 _TEAM: Final = "moorage:team:"
 _TAG_LIMIT: Final = 255
-_DIGESTS_PER_TAG: Final = 30
 
 
 class Retention(StrEnum):
@@ -39,7 +44,7 @@ class Marker(NamedTuple):
         owner: the `owner_tag` of the resource.
         backends: the UIDs of the installation's backends, without dashes. A successor reclaims them by these.
         retention: None while the resource exists.
-        team: a digest of each role of each group, as of the resource's deletion.
+        team: a digest of each role of each member, as of the resource's deletion.
     """
 
     owner: str
@@ -53,7 +58,7 @@ class Marker(NamedTuple):
         tags = [self.owner, _INSTALLATION + ".".join((self.installation, *self.backends))]
         if self.retention:
             tags.append(_RETAINED + self.retention)
-        return tags + [_TEAM + "".join(batch) for batch in batched(sorted(self.team), _DIGESTS_PER_TAG, strict=False)]
+        return tags + [_TEAM + "".join(batch) for batch in batched(sorted(self.team), DIGESTS_PER_TAG, strict=False)]
 
 
 def marker_of(project: Project) -> Marker | None:
@@ -84,7 +89,22 @@ def owner_name(tag: str) -> str:
     return tag.removeprefix(_OWNER).replace(":", "/")
 
 
-def marked_tags(project: Project, marker: Marker) -> list[str]:
-    """Replace any earlier marker, and keep the project's other tags."""
-    others = (tag for tag in project.tags if not tag.startswith((_OWNER, _INSTALLATION, _RETAINED, _TEAM)))
+def marked_tags(tags: Iterable[str], marker: Marker) -> list[str]:
+    """Replace any earlier marker, and keep the other tags."""
+    others = (tag for tag in tags if not tag.startswith((_OWNER, _INSTALLATION, _RETAINED, _TEAM)))
     return [*others, *marker.tags]
+
+
+def is_own_tag(tag: str) -> bool:
+    """MariaDB takes another spelling for the same tag."""
+    return folded(tag).startswith(_PREFIX)
+
+
+def with_declared_tags(tags: Iterable[str], resource: KeystoneProject) -> list[str]:
+    """Add the declared tags, and drop those that have left the file. An existing tag keeps its spelling."""
+    declared = {folded(tag): tag for tag in resource.spec.tags or () if not is_own_tag(tag)}
+    removed = set(map(folded, resource.applied.tags or ())) - declared.keys()
+
+    kept = [tag for tag in tags if folded(tag) not in removed or is_own_tag(tag)]
+    present = set(map(folded, kept))
+    return [*kept, *(tag for name, tag in declared.items() if name not in present)]

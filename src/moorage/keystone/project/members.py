@@ -5,14 +5,17 @@ So the project keeps its own record of the IDs.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
+from datetime import datetime
 from enum import Enum, auto
 from itertools import groupby
 from typing import NamedTuple
 
 from moorage.core.meta import JsonObject, is_terminating, status_of, text_at
-from moorage.keystone.roles.assignments import assignments_with_paths
-from moorage.keystone.types.backend import Spec
-from moorage.keystone.types.project import KeystoneProject, Member, ProjectGroup
+from moorage.keystone.roles.assignments import assignments_with_paths, terms_of
+from moorage.keystone.roles.expiry import expiries_of
+from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.keystone.types.backend import KeystoneIdentityBackend
+from moorage.keystone.types.project import BackendGroup, KeystoneProject, Member
 from moorage.openstack.identity.access import Grant, Scope
 from moorage.openstack.identity.names import folded
 
@@ -52,7 +55,7 @@ class TrackedRole(NamedTuple):
 
 
 def tracked_roles(
-    resource: KeystoneProject, declared: Iterable[ProjectGroup], backends: Mapping[str, JsonObject]
+    resource: KeystoneProject, declared: Iterable[BackendGroup], backends: Mapping[str, JsonObject], now: datetime
 ) -> tuple[TrackedRole, ...]:
     """Return the recorded roles, and the new ones that a backend has recorded.
 
@@ -81,7 +84,7 @@ def tracked_roles(
             continue
         elif not is_replaced and (role.domain, *_entry_of(role)[1:]) in awaited:
             tracked.append(TrackedRole(role, Standing.DECLARED))
-        elif line := _declaring_line(role, resource, serving):
+        elif line := _declaring_line(role, resource, serving, now):
             tracked.append(TrackedRole(role, Standing.DECLARED_BY_BACKEND, line))
         elif role in recorded and role.backend in serving:
             tracked.append(TrackedRole(role, Standing.ENDING))
@@ -90,7 +93,7 @@ def tracked_roles(
     return tuple(tracked)
 
 
-def _entries(groups: Iterable[ProjectGroup]) -> set[tuple[str, str, str]]:
+def _entries(groups: Iterable[BackendGroup]) -> set[tuple[str, str, str]]:
     return {(group.backend_ref.name, folded(group.name), folded(role)) for group in groups for role in group.roles}
 
 
@@ -117,13 +120,22 @@ def _recorded_by(name: str, backend: JsonObject, resource: KeystoneProject) -> I
                 yield MemberRole(name, _domain_of(backend), group["name"], group["id"], grant["role"], grant["roleID"])
 
 
-def _declaring_line(role: MemberRole, resource: KeystoneProject, backends: Mapping[str, JsonObject]) -> str:
+def without_records(backend: JsonObject) -> KeystoneIdentityBackend:
+    """Parse a backend's spec and end dates. The rest of its status may have thousands of assignments."""
+    return BACKEND.parse(backend | {"status": {"expiries": status_of(backend).get("expiries")}})
+
+
+def _declaring_line(
+    role: MemberRole, resource: KeystoneProject, backends: Mapping[str, JsonObject], now: datetime
+) -> str:
     wanted = (role.domain, role.group, role.role, resource.spec.domain_name, resource.project_name)
 
     for name, obj in backends.items():
-        spec = Spec.model_validate(obj["spec"])
+        backend = without_records(obj)
+        spec = backend.spec
+        ended = expiries_of(terms_of(spec), backend.status.expiries, now).ended
         for item, path in assignments_with_paths(spec):
-            if item.project is None or item.inherited or item.role_domain:
+            if item.project is None or item.inherited or item.role_domain or item.expiry_key in ended:
                 continue
 
             names = (spec.domain.name, item.group, item.role, item.project.domain, item.project.name)

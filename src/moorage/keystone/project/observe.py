@@ -1,7 +1,7 @@
 """Read the state of a KeystoneProject. An idle one sends no request of its own to Keystone."""
 
 from dataclasses import replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Final
 
 from moorage.core import conditions
@@ -13,7 +13,15 @@ from moorage.core.reconcile_request import is_unacknowledged
 from moorage.keystone.connection.caches import shared_cache
 from moorage.keystone.connection.fault import Fault
 from moorage.keystone.connection.reference import BY_KEYSTONE, NO_KEYSTONE, keystone_id, keystone_key, keystone_type
-from moorage.keystone.roles.project_roles import WAITING_FOR_BACKEND, backends_of, groups_of, moved_entries, roles_for
+from moorage.keystone.roles.project_members import project_expiries
+from moorage.keystone.roles.project_roles import (
+    WAITING_FOR_BACKEND,
+    backends_of,
+    declared_groups,
+    groups_of,
+    moved_entries,
+    roles_for,
+)
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.project import KIND, PROJECT_READY, KeystoneProject
 from moorage.openstack.identity.errors import IdentityError
@@ -22,9 +30,11 @@ from moorage.runtime.context import ReconcileContext
 from .cloud import FRESH_FOR, SHARED_FOR, AllReads, Cloud, cloud_of
 from .decide import attribute_changes, is_recorded, uses_services
 from .decide_deletion import deletes_project
+from .decide_roles import direct_step
 from .holds import backend_declares_removed_role
 from .lookup import with_project
 from .members import Standing, tracked_roles
+from .membership.observe import with_membership
 from .ownership import Claimant, claimant_of
 from .retention import is_closed
 from .services.contents import contents_of
@@ -44,7 +54,8 @@ async def observe(ctx: ReconcileContext, key: Key, *, reads_services: bool = Tru
 
     state = ProjectState(KIND.parse(obj), conditions.from_wire(status_of(obj).get("conditions")))
     backends = _backends(ctx, state.resource, obj)
-    state = _with_roles(state, obj, backends)
+    now = ctx.now()
+    state = _with_roles(replace(state, expiries=project_expiries(state.resource, now)), obj, backends, now)
 
     cloud = cloud_of(ctx, obj)
     if isinstance(cloud, Fault):
@@ -60,6 +71,7 @@ async def observe(ctx: ReconcileContext, key: Key, *, reads_services: bool = Tru
         distrusts_list = is_edited and not ctx.is_command  # a command has only just read it
         state = await with_project(state, cloud, obj, is_edited=distrusts_list)
         state = await _without_ended_roles(state, cloud)
+        state = await with_membership(state, cloud, obj, is_edited=distrusts_list)
         return await _with_other_services(state, cloud, is_edited=is_edited) if reads_services else state
     except IdentityError as error:
         if cloud.identity.is_rejected:  # the Keystone's status keeps that across a restart
@@ -69,11 +81,15 @@ async def observe(ctx: ReconcileContext, key: Key, *, reads_services: bool = Tru
 
 def _backends(ctx: ReconcileContext, resource: KeystoneProject, obj: JsonObject) -> dict[str, JsonObject]:
     """Return the backends of the project's Keystone that its file or its status names."""
-    names = {*backends_of(obj), *(group.backend_ref.name for group in resource.spec.groups or ())}
+    names = {*backends_of(obj), *_declared_backends(resource)}
     names.update(member.backend for member in resource.applied.members or ())
 
     found = {name: ctx.cache.get(BACKEND.resource, resource.key._replace(name=name)) for name in sorted(names)}
     return {name: backend for name, backend in found.items() if backend and keystone_id(backend) == keystone_id(obj)}
+
+
+def _declared_backends(resource: KeystoneProject) -> set[str]:
+    return {group.backend_ref.name for group in resource.spec.groups or () if group.backend_ref}
 
 
 def _claimant(
@@ -82,21 +98,23 @@ def _claimant(
     keystone = ctx.cache.get(keystone_type(obj), keystone_key(obj))
     assert keystone is not None, "the project has a cloud"
 
-    declared = {group.backend_ref.name for group in resource.spec.groups or ()}
+    declared = _declared_backends(resource)
     used = [backend for name, backend in backends.items() if name in declared]
     return claimant_of(
         resource, keystone, used or ctx.cache.list(BACKEND.resource, index=BY_KEYSTONE, value=keystone_id(obj))
     )
 
 
-def _with_roles(state: ProjectState, obj: JsonObject, backends: dict[str, JsonObject]) -> ProjectState:
+def _with_roles(state: ProjectState, obj: JsonObject, backends: dict[str, JsonObject], now: datetime) -> ProjectState:
     resource = state.resource
-    reports = tuple(_role_report(resource, obj, name, backends.get(name)) for name in backends_of(obj))
+    ended = state.expiries.ended
+    reports = tuple(_role_report(state, obj, name, backends.get(name), now) for name in backends_of(obj))
 
     missing = {report.backend for report in reports if report.obstacle and report.obstacle.reason == BACKEND_NOT_FOUND}
-    kept = {new: previous for new, previous in moved_entries(obj).items() if new.backend_ref.name in missing}
-    groups = tuple(kept.get(group, group) for group in resource.spec.groups or ())
-    state = replace(state, roles=reports, groups=groups, tracked=tracked_roles(resource, groups_of(obj), backends))
+    kept = {new: previous for new, previous in moved_entries(obj, ended).items() if new.backend_ref.name in missing}
+    groups = tuple(kept.get(group, group) for group in declared_groups(obj, ended))
+    tracked = tracked_roles(resource, groups_of(obj, ended), backends, now)
+    state = replace(state, roles=reports, groups=groups, tracked=tracked)
 
     moved = state.roles_with(Standing.DECLARED_BY_BACKEND)
     if moved and not unless_forced(backend_declares_removed_role(state), resource.metadata.annotations):
@@ -104,10 +122,14 @@ def _with_roles(state: ProjectState, obj: JsonObject, backends: dict[str, JsonOb
     return state
 
 
-def _role_report(resource: KeystoneProject, project: JsonObject, name: str, backend: JsonObject | None) -> RoleReport:
-    entries = roles_for(project, name)
-    has_entries = any(group.backend_ref.name == name for group in groups_of(project))
-    is_move_target = has_entries and any(group.backend_ref.name == name for group in moved_entries(project))
+def _role_report(
+    state: ProjectState, project: JsonObject, name: str, backend: JsonObject | None, now: datetime
+) -> RoleReport:
+    resource = state.resource
+    ended = state.expiries.ended
+    entries = roles_for(project, name, now)
+    has_entries = any(group.backend_ref.name == name for group in groups_of(project, ended))
+    is_move_target = has_entries and any(group.backend_ref.name == name for group in moved_entries(project, ended))
 
     if backend is None or is_terminating(backend):
         why = f"{resource.spec.keystone_ref.label} has no backend {name}; check spec.groups[].backendRef"
@@ -151,7 +173,7 @@ async def _with_other_services(state: ProjectState, cloud: Cloud, *, is_edited: 
     # A write to Keystone goes first, because a service may hang. One that has failed does not hold up the services.
     stored = conditions.find(state.stored_conditions, PROJECT_READY)
     has_failed = stored is not None and not stored.is_true and not is_edited
-    awaits_write = bool(attribute_changes(state, project)) and not has_failed
+    awaits_write = (bool(attribute_changes(state, project)) and not has_failed) or direct_step(state) is not None
     if awaits_write or not is_recorded(state) or not uses_services(resource):
         return state
 

@@ -8,6 +8,7 @@ from moorage.core.digest import json_digest
 from moorage.core.meta import JsonObject, annotations_of, is_terminating, key_of, text_at
 from moorage.core.reclaim import RECLAIM
 from moorage.keystone.roles.allowed_roles import default_roles_above
+from moorage.keystone.roles.project_members import FileRole, file_roles
 from moorage.keystone.types.project import KeystoneProject
 from moorage.openstack.identity.names import folded
 from moorage.openstack.identity.projects import Project
@@ -19,10 +20,10 @@ DEPLOYED: Final = "deployed"
 
 
 class TeamRole(NamedTuple):
-    """A role of a group. The group is named by its domain, which other installations know too."""
+    """A role of a group or user, who is named by their domain, which other installations know too."""
 
     domain: str
-    group: str
+    holder: str
     role: str
 
     @property
@@ -66,11 +67,14 @@ def claimant_of(resource: KeystoneProject, keystone: JsonObject, backends: Seque
     domains = {member.backend: member.domain for member in resource.applied.members or ()}
     domains |= {key_of(obj).name: text_at(obj, "spec", "domain", "name") for obj in backends}
     team = frozenset(
-        TeamRole(domains.get(group.backend_ref.name, ""), group.name, role)
-        for group in resource.spec.groups or ()
-        for role in group.roles
+        TeamRole(item.domain or domains.get(item.backend, ""), _team_name(item), item.role)
+        for item in file_roles(resource.spec)
     )
     return Claimant(installation, uids, reclaimed_ids([keystone, *backends]), team)
+
+
+def _team_name(item: FileRole) -> str:
+    return item.name if item.kind == "group" else f"user/{item.name}"
 
 
 def reclaimed_ids(objects: Iterable[JsonObject]) -> frozenset[str]:
@@ -106,7 +110,7 @@ def claim_to(resource: KeystoneProject, project: Project, claimant: Claimant) ->
     if marker.team or claimant.team:
         return Claim.OWNED if _is_same_team(marker, claimant) else Claim.KEPT
 
-    # Neither has a group to compare. A marker without an installation has not recorded its team.
+    # Neither has a member to compare. A marker without an installation has not recorded its team.
     return Claim.OWNED if is_own_installation and marker.installation != UNKNOWN_INSTALLATION else Claim.KEPT
 
 
@@ -124,7 +128,7 @@ def _is_own_installation(marker: Marker, claimant: Claimant, *, is_same_name: bo
 
 
 def _is_same_team(marker: Marker, claimant: Claimant) -> bool:
-    """Whether the file has some of the former groups, and gives none of them more than it had."""
+    """Whether the file has some of the former members, and gives none of them more than it had."""
 
     def was_held(item: TeamRole) -> bool:
         roles = (item.role, *default_roles_above(item.role))

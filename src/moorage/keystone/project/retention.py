@@ -2,7 +2,7 @@
 
 from moorage.core.listing import join_limited
 
-from .markers import Retention, marked_tags, marker_of
+from .markers import DIGESTS_PER_TAG, TAGS_PER_PROJECT, Retention, marked_tags, marker_of
 from .ownership import own_marker
 from .state import ProjectState
 
@@ -16,10 +16,12 @@ def retention_changes(state: ProjectState) -> dict[str, object]:
     marker = marker_of(project)
     if marker is None or marker.retention is None:
         retention = Retention.ENABLED if project.enabled else Retention.DISABLED
-        team = frozenset(role.digest for role in state.claimant.team)
+        digests = sorted(role.digest for role in state.claimant.team)
+        room = (TAGS_PER_PROJECT - len(project.tags) - 1) * DIGESTS_PER_TAG  # a cut list only needs mode: Adopt
+        team = frozenset(digests[: max(room, 0)])
         marker = own_marker(state.resource, state.claimant, marker)._replace(retention=retention, team=team)
 
-    tags = marked_tags(project, marker)
+    tags = marked_tags(project.tags, marker)
     changes: dict[str, object] = {} if marker_of(project) == marker else {"tags": tags}
     if project.enabled and not state.enabled_children:
         changes["enabled"] = False

@@ -7,11 +7,16 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from moorage.core.conditions import Condition
 from moorage.core.outcome import Failed, Stalled, Waiting
 from moorage.keystone.connection.fault import Fault
-from moorage.keystone.types.project import KeystoneProject, ProjectGroup
+from moorage.keystone.roles.expiry import Expiries
+from moorage.keystone.roles.project_members import FileRole, file_roles
+from moorage.keystone.types.project import BackendGroup, DirectRole, KeystoneProject
 from moorage.openstack.identity.projects import Project
 from moorage.runtime.spec import Event
 
+from .markers import marker_of
 from .members import MemberRole, Standing, TrackedRole
+from .membership.direct_roles import new_record
+from .membership.state import Membership, WriteRoles
 from .ownership import Claimant, is_adopted
 from .services.state import Contents, Services, SetQuota, SetTypeAccess
 
@@ -19,6 +24,7 @@ if TYPE_CHECKING:
     from .cloud import Cloud
 
 BACKEND_NOT_FOUND: Final = "BackendNotFound"
+PARENT_NOT_FOUND: Final = "ParentNotFound"
 
 
 class RoleReport(NamedTuple):
@@ -53,7 +59,7 @@ class RevokeRole:
     role: MemberRole
 
 
-type Plan = CreateProject | UpdateProject | DeleteProject | RevokeRole | SetQuota | SetTypeAccess
+type Plan = CreateProject | UpdateProject | DeleteProject | RevokeRole | WriteRoles | SetQuota | SetTypeAccess
 
 
 @dataclass(frozen=True)
@@ -66,6 +72,10 @@ class ProjectState:
         refusal: why the project with the declared name is not this resource's.
         namesake: another project that has the declared name, so that this one cannot be renamed.
         enabled_children: the names of the projects that keep this one from being disabled.
+        children: the names of all projects below it, if it is to be disabled or deleted.
+        parent: None unless it matters.
+        was_created: this reconcile has created the project.
+        membership: None unless the roles on the project were read.
         tracked: the roles that the file has given, and that may exist.
         groups: the entries to record. One that has moved to a missing backend keeps its previous form.
         services: None unless they were read, which waits until Keystone has the project as declared.
@@ -83,10 +93,17 @@ class ProjectState:
     claimant: Claimant = field(default_factory=Claimant)
     namesake: Project | None = None
     enabled_children: tuple[str, ...] = ()
+    children: tuple[str, ...] = ()
+    parent: Project | None = None
+    parent_fault: Waiting | None = None
+    was_created: bool = False
+    expiries: Expiries = field(default_factory=Expiries)
+    membership: Membership | None = None
+    membership_error: str = ""
     roles: tuple[RoleReport, ...] = ()
     tracked: tuple[TrackedRole, ...] = ()
     revocation_error: str = ""
-    groups: tuple[ProjectGroup, ...] = ()
+    groups: tuple[BackendGroup, ...] = ()
     services: Services | None = None
     contents: Contents | None = None
     failure: Failed | Waiting | None = None
@@ -103,6 +120,31 @@ class ProjectState:
     @property
     def is_command(self) -> bool:
         return self.cloud is not None and self.cloud.ctx.is_command
+
+    @property
+    def direct_entries(self) -> list[FileRole]:
+        """The roles that the project itself is to give now."""
+        roles = () if self.terminating else file_roles(self.resource.spec)
+        return [item for item in roles if not item.backend and item.key not in self.expiries.ended]
+
+    @property
+    def direct_records(self) -> tuple[DirectRole, ...]:
+        """The stored record. Without one, any user of an existing project may have been offboarded."""
+        applied = self.resource.applied
+        if self.resource.status.project_id or self.found is None or self.was_created or applied.is_new:
+            return applied.direct_roles or ()
+
+        marker = marker_of(self.found)
+        if marker and marker.retention:  # the removal of its file has revoked all roles
+            return ()
+        return tuple(new_record(item, is_withheld=True) for item in self.direct_entries if item.kind == "user")
+
+    @property
+    def claims_all_roles(self) -> bool:
+        """A lost line keeps the ownership that is in effect."""
+        declared = self.resource.spec.role_ownership
+        is_kept = declared is None and bool(self.resource.applied.owns_roles)
+        return (declared == "All" or is_kept) and not self.terminating
 
     def roles_with(self, standing: Standing) -> list[TrackedRole]:
         return [item for item in self.tracked if item.standing is standing]

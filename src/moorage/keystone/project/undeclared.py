@@ -24,7 +24,7 @@ from moorage.runtime.probes import Probe, Subject
 
 from . import indices
 from .cloud import AllReads
-from .lookup import INVENTORY, Inventory, read_inventory
+from .inventory import INVENTORY, Inventory, read_inventory
 from .markers import UNKNOWN_INSTALLATION, marker_of, owner_name, owner_tag
 from .ownership import DEPLOYED, reclaimed_ids
 

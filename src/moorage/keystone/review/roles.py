@@ -23,8 +23,14 @@ class NamedAssignment(NamedTuple):
     inherited: bool
 
 
-type Locate = Callable[[NamedAssignment], str]
-"""Returns where an assignment is declared."""
+class Declaration(NamedTuple):
+    """Where an assignment is declared, and when that entry ends."""
+
+    place: str = ""
+    expires_at: str = ""
+
+
+type Locate = Callable[[NamedAssignment], Declaration]
 
 
 def assigned_rows(facts: Facts, locate: Locate, date: str) -> Iterator[Row]:
@@ -36,11 +42,12 @@ def assigned_rows(facts: Facts, locate: Locate, date: str) -> Iterator[Row]:
         target = facts.place(scope.kind, scope.id)
         assigned = facts.role(item["role"]["id"])
         named = _named(facts, item, target, inherited=scope.inherited)
-        declared = locate(named)
+        declared, entry_ends = locate(named)
         via = f"{named.holder}@{named.holder_domain}" if named.kind == "group" else ""
         inherited_from = str(target) if scope.inherited else ""
 
-        for user, source, expires_at in _holders(facts, item):
+        for user, source, membership_ends in _holders(facts, item):
+            expires_at = min(filter(None, (entry_ends, membership_ends)), default="")
             person = facts.person(user)
             row = Row(person, assigned, target, source, via, "", inherited_from, "", expires_at, declared, date)
 

@@ -6,6 +6,8 @@ from dataclasses import dataclass, field
 from moorage.keystone.types.backend import Spec
 from moorage.keystone.types.federation import ExtraRoleAssignment, FederationGroup, ProjectScope, RoleAssignment
 
+from .expiry import Term, key_of_role
+
 
 @dataclass(frozen=True, slots=True)
 class Project:
@@ -34,6 +36,12 @@ class Assignment:
     is_extra: bool = field(default=False, compare=False)
     source: str = ""
     project_id: str = ""
+    expires_at: str | None = field(default=None, compare=False)
+
+    @property
+    def expiry_key(self) -> str:
+        """Identifies the assignment in its backend's `status.expiries`. It starts with the key of `names`."""
+        return key_of_role(*self.names, self.project.domain if self.project else "", self.role_domain)
 
     @property
     def alias(self) -> tuple[str, str, str]:
@@ -79,12 +87,16 @@ def assignments_with_paths(spec: Spec) -> Iterator[tuple[Assignment, str]]:
                 yield _extra(group.name, extra, home), f"spec.groups[{index}].extraRoleAssignments[{position}]"
 
 
+def terms_of(spec: Spec) -> Iterator[Term]:
+    return (Term(item.expiry_key, item.expires_at, item, path) for item, path in assignments_with_paths(spec))
+
+
 def _project(scope: ProjectScope | None, home: str) -> Project | None:
     return Project(scope.domain_name or home, scope.name) if scope else None
 
 
 def _plain(group: str, item: RoleAssignment, home: str) -> Assignment:
-    return Assignment(group, item.role, _project(item.project, home))
+    return Assignment(group, item.role, _project(item.project, home), expires_at=item.expires_at)
 
 
 def _extra(group: str, item: ExtraRoleAssignment, home: str) -> Assignment:
@@ -97,6 +109,7 @@ def _extra(group: str, item: ExtraRoleAssignment, home: str) -> Assignment:
         inherited=bool(item.inherited),
         role_domain=item.role_domain or "",
         is_extra=True,
+        expires_at=item.expires_at,
     )
 
 

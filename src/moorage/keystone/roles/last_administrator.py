@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from itertools import chain
 
 from moorage.core.meta import JsonObject
-from moorage.openstack.identity.access import SYSTEM, Grant, Scope, grant_in, scope_in
+from moorage.openstack.identity.access import SYSTEM, Grant, Scope, any_grant_in, scope_in
 from moorage.openstack.identity.administrators import (
     MAX_CANDIDATES,
     SERVICE_PROJECTS,
@@ -18,17 +18,18 @@ from moorage.openstack.identity.directory import is_mapped_id
 from moorage.openstack.identity.errors import Forbidden, ServerFailed
 from moorage.openstack.identity.requests import member, quoted
 
-from .state import Entry
-
 
 async def protected_of(
-    identity: Identity, removed: Mapping[Grant, Entry], assignments: Sequence[JsonObject]
+    identity: Identity, removed: Mapping[Grant, object], assignments: Sequence[JsonObject]
 ) -> dict[Grant, str]:
-    """Return why each protected one stays. `assignments` are all of the cloud's. Raises IdentityError."""
+    """Return why each protected one stays. Raises IdentityError.
+
+    `removed` has a description of each, and `assignments` are all of the cloud's.
+    """
     if not removed:
         return {}
 
-    kept = [item for item in assignments if grant_in(item) not in removed]
+    kept = [item for item in assignments if any_grant_in(item) not in removed]
     own = await _own_access(identity, removed, kept)
     protected = {grant: f"{removed[grant]} stays, because Moorage's own credential uses it" for grant in own}
 
@@ -54,7 +55,7 @@ async def _own_access(identity: Identity, removed: Iterable[Grant], kept: Sequen
     roles = {item["role"]["id"] for item in remaining if scope_in(item["scope"]) == scope}
     if roles and (await identity.access.roles(["admin"])).get("admin") in roles:
         return []
-    return [grant for grant in candidates if grant.group in actors and grant.role not in roles]
+    return [grant for grant in candidates if grant.holder in actors and grant.role not in roles]
 
 
 async def _last_administrators(
@@ -65,11 +66,19 @@ async def _last_administrators(
 
     admin_roles, service_roles = await identity.access.roles_implying(["admin"], ["service"])
     lost = [grant for grant in revoked if grant.role in admin_roles]
-    kept = [item for item in assignments if item["role"]["id"] in admin_roles and grant_in(item) not in lost]
+    kept = [item for item in assignments if item["role"]["id"] in admin_roles and any_grant_in(item) not in lost]
 
     search = _SuccessorSearch(identity, assignments, kept, service_roles)
     has_successor = {kind: await search.finds_one(kind) for kind in {grant.scope.kind for grant in lost}}
     return [grant for grant in lost if not has_successor[grant.scope.kind]]
+
+
+async def is_service_account(identity: Identity, user: JsonObject, assignments: Sequence[JsonObject]) -> bool:
+    """Whether software logs in as this user. `assignments` are all of the cloud's. Raises IdentityError."""
+    (service_roles,) = await identity.access.roles_implying(["service"])
+    with suppress(NotFound):
+        return await _SuccessorSearch(identity, assignments, (), service_roles).is_service_account(user)
+    return False
 
 
 async def essential_holders(
@@ -194,16 +203,18 @@ class _SuccessorSearch:
             return False
 
         try:
-            actors = await _with_groups(self.identity, user)
+            return not await self.is_service_account(user)
         except NotFound:  # Keystone caches a user for minutes after their directory entry is deleted
             return False
 
+    async def is_service_account(self, user: JsonObject) -> bool:
+        actors = await _with_groups(self.identity, user)
         held = [item for item in self.assignments if _actor_of(item) in actors]
         if any(item["role"]["id"] in self.service_roles for item in held):
-            return False
+            return True
 
         projects = await self._project_names(held)
-        return not service_convention(user["name"], projects, is_local=not is_mapped_id(user["id"]))
+        return bool(service_convention(user["name"], projects, is_local=not is_mapped_id(user["id"])))
 
     async def _project_names(self, held: Sequence[JsonObject]) -> list[str]:
         """Stop at the first ordinary project, because an administrator may have hundreds."""

@@ -224,7 +224,7 @@ def unresolved_assignments(state: RoleOwner) -> list[Assignment]:
 
     def is_resolved(assignment: Assignment) -> bool:
         grant = state.roles.resolved.get(assignment)
-        return grant is not None and bool(grant.group)
+        return grant is not None and bool(grant.holder)
 
     forbidden = state.roles.cloud_wide | state.projects.withdrawn
     return [item for item in state.assignments if not is_resolved(item) and item not in forbidden]

@@ -1,6 +1,6 @@
 """The observed groups and role assignments of a backend and its projects."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
@@ -67,6 +67,16 @@ class Obstacle(NamedTuple):
 
     reason: str
     message: str
+
+
+def role_obstacle(name: str, id: str | None, cloud_wide: Collection[str]) -> Obstacle | None:
+    """Check a role that a KeystoneProject gives. `cloud_wide` are the IDs of those that none may give."""
+    if not id:
+        return Obstacle("RoleNotFound", f"Keystone has no role {name!r}. Correct the name, or create it")
+    if id in cloud_wide:
+        why = f"role {name!r} is or implies a role that reaches beyond the project, such as admin"
+        return Obstacle(ROLE_REFUSED, f"{why}. Only a backend's spec.groups can give it")
+    return None
 
 
 @dataclass(frozen=True, slots=True)
@@ -173,7 +183,7 @@ class Roles:
     def with_groups(self, ids: Mapping[str, str]) -> Roles:
         """Add groups and fill in their IDs in the resolved assignments."""
         resolved = {
-            assignment: replace(grant, group=ids.get(assignment.group, grant.group))
+            assignment: replace(grant, holder=ids.get(assignment.group, grant.holder))
             for assignment, grant in self.resolved.items()
         }
         return replace(self, groups={**self.groups, **ids}, resolved=resolved)

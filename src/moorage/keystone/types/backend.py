@@ -18,6 +18,7 @@ from moorage.schema.status import (
     rejections_field,
 )
 
+from .expiry import Expiry, expiries_field, next_expiry_field
 from .federation import MAX_GROUPS, FederationGroup, MappingRule, Oidc, Saml
 
 GROUP: Final = "keystone.openstack.c5c3.io"
@@ -571,6 +572,8 @@ class Status(Model):
     record_version: int | None = field(
         None, doc="Counts the changes of the records. It shows whether their copy in a Secret is newer.", format="int64"
     )
+    expiries: dict[str, Expiry] | None = expiries_field()
+    next_expiry: str | None = next_expiry_field()
     owns_roles: bool | None = field(None, doc="Whether roleOwnership All is enforced.")
     metadata: MetadataStatus | None = field(None, doc="The identity provider's metadata document.")
     service_provider: ServiceProviderStatus | None = field(None, doc="State of the SAML service provider.")

@@ -7,6 +7,8 @@ from moorage.openstack.types import SecretRef
 from moorage.schema.model import Model, field
 from moorage.schema.rule import Rule
 
+from .expiry import expires_at_field
+
 _HTTP: Final = r"^https?://"
 _NAME: Final = r"^[A-Za-z0-9_-]+$"
 _PROVIDER_NAME: Final = r"^[A-Za-z0-9_-][A-Za-z0-9_.-]*$"
@@ -513,6 +515,7 @@ class RoleAssignment(Model):
     role: str = field(doc="Name of the role.", min_length=1, max_length=64)
     project: ProjectScope | None = field(None, doc="The project that the role is for.")
     domain: bool | None = field(None, doc="Whether the role is for this backend's domain.")
+    expires_at: str | None = expires_at_field()
 
 
 class ExtraRoleAssignment(Model):
@@ -526,6 +529,7 @@ class ExtraRoleAssignment(Model):
     inherited: bool | None = field(
         None, doc="Whether the role is for all projects below the project or domain instead."
     )
+    expires_at: str | None = expires_at_field()
 
     @property
     def has_one_scope(self) -> bool:

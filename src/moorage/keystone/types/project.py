@@ -1,6 +1,6 @@
 """The KeystoneProject resource. Its CRD and reference are generated from these models."""
 
-from typing import Final, Literal
+from typing import Any, Final, Literal
 
 from moorage.schema.kind import Kind
 from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
@@ -15,6 +15,7 @@ from moorage.schema.status import (
 )
 
 from .backend import GROUP, VERSION, KeystoneRef, immutable_reference
+from .expiry import Expiry, expires_at_field, expiries_field, next_expiry_field
 
 FINALIZER: Final = f"{GROUP}/project"
 PROJECT_READY: Final = "ProjectReady"
@@ -22,7 +23,9 @@ QUOTAS_READY: Final = "QuotasReady"
 VOLUME_TYPES_READY: Final = "VolumeTypesReady"
 MAX_NAME_LENGTH: Final = 64
 MAX_GROUPS: Final = 100
+MAX_USERS: Final = 1000
 MAX_ROLES: Final = 16
+MAX_TAGS: Final = 64
 MAX_VOLUME_TYPES: Final = 100
 
 Service = Literal["volume", "compute", "network"]
@@ -42,23 +45,49 @@ class BackendRef(Model):
     )
 
 
-class ProjectGroup(Model):
-    """A group of an identity backend, and its roles on this project."""
+def _roles_field(holder: str) -> Any:
+    return field(
+        doc=f"Roles of {holder}, or [] for none. A role that is not known to stay in a project must be in the"
+        " Keystone's spec.projects.allowedRoles.",
+        max_items=MAX_ROLES,
+        list_type="set",
+        example=["member"],
+    )
 
-    backend_ref: BackendRef = field(doc="The backend that has the group. It must belong to the same Keystone.")
+
+class ProjectGroup(Model):
+    """A group of an identity backend or of Keystone's own database, and its roles on this project."""
+
+    rules = (
+        Rule(
+            "has(self.backendRef) != has(self.domainName)",
+            "set backendRef for a backend's group, or domainName for a group in Keystone's own database",
+        ),
+    )
+
+    backend_ref: BackendRef | None = field(
+        None, doc="The backend that has the group. It must belong to the same Keystone."
+    )
+    domain_name: str | None = field(
+        None, doc="The domain of an existing group that belongs to no backend.", min_length=1, max_length=64
+    )
     name: str = field(
         doc="Name of the group. An OIDC or SAML backend creates it if one of its mapping rules can lead to it.",
         min_length=1,
         max_length=128,
         example="optics",
     )
-    roles: tuple[str, ...] = field(
-        doc="Roles of the group's members, or [] for none. A role that is not known to stay in a project must be in the"
-        " Keystone's spec.projects.allowedRoles.",
-        max_items=MAX_ROLES,
-        list_type="set",
-        example=["member"],
-    )
+    roles: tuple[str, ...] = _roles_field("the group's members")
+    expires_at: str | None = expires_at_field()
+
+
+class ProjectUser(Model):
+    """An existing user, and their roles on this project. Moorage never creates, changes or deletes the account."""
+
+    name: str = field(doc="Name of the user.", min_length=1, max_length=255, example="deploy-optics")
+    domain_name: str = field(doc="Name of the user's domain.", min_length=1, max_length=64, example="Default")
+    roles: tuple[str, ...] = _roles_field("the user")
+    expires_at: str | None = expires_at_field()
 
 
 class Quotas(Model):
@@ -99,6 +128,19 @@ class Spec(Model):
         min_length=1,
         max_length=MAX_NAME_LENGTH,
     )
+    parent: str | None = field(
+        None,
+        doc="Name of the parent project, in the same domain. To create a project below it, the Keystone's"
+        " spec.projects.allowedParents must list it. Keystone cannot move a project.",
+        min_length=1,
+        max_length=MAX_NAME_LENGTH,
+    )
+    tags: tuple[str, ...] | None = field(
+        None,
+        doc="Tags of the project. A removed one is deleted, and those that the file never listed stay.",
+        max_items=MAX_TAGS,
+        list_type="set",
+    )
     description: str | None = field(None, doc="Description of the project; unmanaged when unset.", max_length=1024)
     mode: Literal["Manage", "Adopt"] = field(
         "Manage",
@@ -118,6 +160,14 @@ class Spec(Model):
     groups: tuple[ProjectGroup, ...] | None = field(
         None, doc="The groups that have roles on this project.", max_items=MAX_GROUPS, list_type="atomic"
     )
+    users: tuple[ProjectUser, ...] | None = field(
+        None, doc="The single users that have roles on this project.", max_items=MAX_USERS, list_type="atomic"
+    )
+    role_ownership: Literal["Assigned", "All"] | None = field(
+        None,
+        doc="Assigned only reports the roles that no file gives, and All revokes them. When unset, the value in effect"
+        " stays, which is Assigned at first.",
+    )
     quotas: Quotas | None = field(None, doc="The project's limits, which apply in every region.")
     volume_types: tuple[str, ...] | None = field(
         None,
@@ -125,6 +175,31 @@ class Spec(Model):
         max_items=MAX_VOLUME_TYPES,
         list_type="set",
     )
+
+
+class BackendGroup(Model):
+    """A backend's group, with the roles that the file gives it now."""
+
+    backend_ref: BackendRef = field(doc="The backend that has the group.")
+    name: str = field(doc="Name of the group.", min_length=1, max_length=128)
+    roles: tuple[str, ...] = field(doc="Names of the roles.", list_type="atomic")
+
+
+class DirectRole(Model):
+    """One role of a user, or of a group without a backend."""
+
+    kind: Literal["user", "group"] = field(doc="The kind of holder.")
+    name: str = field(doc="Name of the holder.")
+    domain: str = field(doc="Name of the holder's domain.")
+    role: str = field(doc="Name of the role.")
+    id: str | None = field(None, doc="Id of the holder, once it is found.")
+    role_id: str | None = field(None, alias="roleID", doc="Id of the role.")
+    state: Literal["Pending", "Granted", "Withheld"] = field(
+        doc="Pending is about to be granted. Withheld is not granted until someone confirms it."
+    )
+    confirmations: int | None = field(None, doc="How often it was confirmed, so that no force works twice.")
+    consented: bool | None = field(None, doc="Whether it rests on the Keystone's spec.projects.allowedRoles.")
+    kept_for: str | None = field(None, doc="The entry that has replaced this one, and names something missing.")
 
 
 class Member(Model):
@@ -140,13 +215,24 @@ class Member(Model):
 class Applied(Model):
     """Settings that may be in effect. Each is recorded before it is written, and dropped once it is undone."""
 
-    groups: tuple[ProjectGroup, ...] | None = field(
+    groups: tuple[BackendGroup, ...] | None = field(
         None, doc="The groups at the last reconcile. They stay while the resource is paused.", list_type="atomic"
     )
     backends: tuple[str, ...] | None = field(None, doc="The backends that may have granted roles.", list_type="atomic")
     members: tuple[Member, ...] | None = field(
         None, doc="The roles that must end once they leave the file, even without their backend.", list_type="atomic"
     )
+    direct_roles: tuple[DirectRole, ...] | None = field(
+        None, doc="The roles that the project grants and revokes without a backend.", list_type="atomic"
+    )
+    known_roles: tuple[str, ...] | None = field(
+        None,
+        doc="Digests of the undeclared roles that existed at the first comparison, or that someone has accepted.",
+        list_type="atomic",
+    )
+    owns_roles: bool | None = field(None, doc="Whether roleOwnership All is enforced.")
+    is_new: bool | None = field(None, doc="True while the project is being created, so no user has lost a role yet.")
+    tags: tuple[str, ...] | None = field(None, doc="The managed tags.", list_type="atomic")
     quotas: tuple[str, ...] | None = field(None, doc="The managed limits, as SERVICE.KEY.", list_type="atomic")
     volume_types: tuple[str, ...] | None = field(None, doc="The managed volume types.", list_type="atomic")
 
@@ -163,6 +249,8 @@ class Status(Model):
     adopted: bool | None = field(None, doc="Whether the project was adopted. An edit of spec.mode does not change it.")
     installation: str | None = field(None, doc="The installation that the tags of a created project name.")
     applied: Applied | None = field(None, doc="The settings that a removal must undo.")
+    expiries: dict[str, Expiry] | None = expiries_field()
+    next_expiry: str | None = next_expiry_field()
 
 
 class KeystoneProject(Resource):
@@ -192,7 +280,7 @@ KIND: Final = Kind(
     plural="keystoneprojects",
     short_names=("osproject",),
     model=KeystoneProject,
-    doc="KeystoneProject is one team's project, with the roles of its groups, its quotas and its volume types.",
+    doc="KeystoneProject is one team's project, with the roles of its members, its quotas and its volume types.",
     categories=("moorage",),
     columns=(
         Column("Ready", "string", ".status.conditions[?(@.type=='Ready')].status"),

@@ -29,25 +29,29 @@ class Scope:
 SYSTEM: Final = Scope("system", "all")
 
 
+type HolderKind = Literal["group", "user"]
+
+
 @dataclass(frozen=True, slots=True)
 class Grant:
-    """A group's role assignment, by IDs."""
+    """The role assignment of a group or a user, by IDs."""
 
-    group: str
+    holder: str
     role: str
     scope: Scope
+    kind: HolderKind = "group"
 
     @property
     def path(self) -> str:
-        return role_path("group", self.group, self.role, self.scope)
+        return role_path(self.kind, self.holder, self.role, self.scope)
 
     @property
     def removal_command(self) -> str:
         target = [f"--{self.scope.kind}", self.scope.id, *(["--inherited"] if self.scope.inherited else [])]
-        return shlex.join(["openstack", "role", "remove", "--group", self.group, *target, self.role])
+        return shlex.join(["openstack", "role", "remove", f"--{self.kind}", self.holder, *target, self.role])
 
 
-def role_path(actor: Literal["user", "group"], id: str, role: str, scope: Scope) -> str:
+def role_path(actor: HolderKind, id: str, role: str, scope: Scope) -> str:
     """Return the path by which the role of a user or group is granted and revoked."""
     target = "system" if scope.kind == "system" else f"{scope.kind}s/{quoted(scope.id)}"
     path = f"/{target}/{actor}s/{quoted(id)}/roles/{quoted(role)}"
@@ -146,15 +150,20 @@ class Access:
         return frozenset(grant for grant in map(grant_in, found) if grant)
 
     async def grants_on(self, project: str) -> frozenset[Grant]:
-        return frozenset(filter(None, map(grant_in, await self._assignments({"scope.project.id": project}))))
+        """Return the roles of both groups and users on a project."""
+        found = map(any_grant_in, await self._assignments({"scope.project.id": project}))
+        return frozenset(grant for grant in found if grant.scope.id == project)
 
     async def assignments_of_role(self, role: str) -> list[JsonObject]:
         return [item for item in await self._assignments({"role.id": role}) if item["role"]["id"] == role]
 
-    async def assignments(self) -> list[JsonObject]:
-        """Return all assignments of users and groups."""
+    async def assignments(self, *, rechecks_system: bool = True) -> list[JsonObject]:
+        """Return all assignments of users and groups. Those on the system need a second request to be current."""
         try:
             found = await self._assignments({})
+            if not rechecks_system:
+                return found
+
             on_system = [item for item in await self._assignments(_uncached()) if "system" in item["scope"]]
             return merged([found, on_system])
         except IdentityError as error:
@@ -189,10 +198,15 @@ def _uncached() -> dict[str, str]:
     return {"scope.system": uuid4().hex}
 
 
+def any_grant_in(item: JsonObject) -> Grant:
+    """Parse a listed assignment."""
+    kind: HolderKind = "group" if item.get("group") else "user"
+    return Grant(str(item[kind]["id"]), str(item["role"]["id"]), scope_in(item["scope"]), kind)
+
+
 def grant_in(item: JsonObject) -> Grant | None:
     """Parse a listed assignment, or return None if it is a user's."""
-    group = (item.get("group") or {}).get("id")
-    return Grant(str(group), str(item["role"]["id"]), scope_in(item["scope"])) if group else None
+    return any_grant_in(item) if item.get("group") else None
 
 
 def scope_in(scope: JsonObject) -> Scope:

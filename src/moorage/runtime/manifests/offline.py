@@ -51,7 +51,10 @@ class Finding(NamedTuple):
 
 
 class RoleChange(NamedTuple):
-    """A role assignment that is "added" or "removed", in words."""
+    """A role assignment that is "added" or "removed", or whose end has "changed", in words.
+
+    `backend` is empty if a project grants it by itself.
+    """
 
     change: str
     assignment: str
@@ -59,11 +62,13 @@ class RoleChange(NamedTuple):
     file: str
 
     def __str__(self) -> str:
-        return f"{self.file}: {self.change} {self.assignment}, in backend {self.backend}"
+        return f"{self.file}: {self.change} {self.assignment}" + (
+            f", in backend {self.backend}" if self.backend else ""
+        )
 
 
 class SettingChange(NamedTuple):
-    """An edit of a project's name, `enabled`, quotas or volume types. None means that the field is not set."""
+    """An edit of a project's field other than its members. None means that the field is not set."""
 
     project: str
     path: str

@@ -17,6 +17,31 @@ backend_declares_removed_role:
     The removal would end no access.
   proceed: >-
     Remove the role from the backend too. Forcing accepts that it has moved there.
+ownership_revokes_roles:
+  cause: [RevokesRoles]
+  edit: >-
+    `roleOwnership: All` is set, and the project has [roles that no file gives](project-members.md#roles-that-no-file-gives).
+  why: >-
+    Their holders would lose access.
+  proceed: >-
+    Declare or revoke the listed roles. Forcing revokes them.
+role_is_in_no_file:
+  cause: [UndeclaredRole]
+  edit: >-
+    Someone gives a role on the project by hand.
+  why: >-
+    The file would no longer show who has access.
+  proceed: >-
+    Declare or revoke the role. Forcing accepts it, and it stays.
+user_lost_role:
+  cause: [RoleWithheld]
+  edit: >-
+    A user of `spec.users` lacks a role that was [revoked outside Moorage](project-members.md#a-role-that-was-revoked-by-hand), or that
+    Moorage has no record of.
+  why: >-
+    An offboarded user, or the next owner of their name, would get the role.
+  proceed: >-
+    Delete the entry if the user has left. Forcing grants the role once.
 project_cannot_be_disabled:
   cause: [ProjectNotDisabled]
   edit: >-

@@ -47,6 +47,8 @@ def move_roles(
     for own, other in pairs:
         if (own.backend, own.assignment) != (other.backend, other.assignment):  # only Keystone knows if they are equal
             moves.notes.append(_repetition(own, other, "The entries are spelled differently, so compare them"))
+        elif other.assignment.expires_at:
+            staying.append((own, other, "it has an expiresAt line there"))
         elif why := why_apart(other.manifest.file, own.manifest.file, given, out):
             staying.append((own, other, why))
         elif own.manifest.file in written and other.backend.name in operated:
@@ -83,7 +85,7 @@ def _repetition(own: DeclaredRole, other: DeclaredRole, fix: str) -> str:
 def _leave_out(role: DeclaredRole) -> None:
     spec = role.manifest.object["spec"]
     for group in spec.get("groups", ()):
-        if (group["backendRef"]["name"], group["name"]) == (role.backend.name, role.assignment.group):
+        if (text_at(group, "backendRef", "name"), group["name"]) == (role.backend.name, role.assignment.group):
             group["roles"] = [name for name in group["roles"] if name != role.assignment.role]
 
     spec["groups"] = [group for group in spec.get("groups", ()) if group["roles"]]

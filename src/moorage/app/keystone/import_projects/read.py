@@ -16,9 +16,18 @@ from moorage.core.secret import SecretText
 from moorage.http.sessions import Sessions
 from moorage.keystone.backend_settings.federation.sidecar import provider_name
 from moorage.keystone.backend_settings.markers import owner_of
-from moorage.keystone.importing.projects import Draft, add_quotas, add_roles, add_volume_types, why_not_ordinary
+from moorage.keystone.importing.projects import (
+    Draft,
+    add_place,
+    add_quotas,
+    add_roles,
+    add_volume_types,
+    why_not_ordinary,
+)
 from moorage.keystone.project.cloud import SHARED_FOR, Cloud, Reads
+from moorage.keystone.project.controller import CONTROLLER as PROJECT_CONTROLLER
 from moorage.keystone.project.lookup import protected_projects
+from moorage.keystone.project.membership.holders import Holders
 from moorage.keystone.project.services.quotas import APIS
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.external import KIND as EXTERNAL
@@ -53,7 +62,8 @@ async def read_projects(region: CloudRegion, folder: Folder, domain_names: Seque
     if unknown := set(domain_names) - set(domains.values()):
         raise InputError("--domain", f"Keystone has no domain {min(unknown)!r}", "See `openstack domain list`")
 
-    drafts = [Draft(project, domains[project.domain_id]) for project in await identity.projects.search()]
+    projects = {project.id: project for project in await identity.projects.search()}
+    drafts = [Draft(project, domains[project.domain_id]) for project in projects.values()]
     found = await _select(
         identity, folder, [item for item in drafts if item.domain in domain_names or not domain_names]
     )
@@ -64,17 +74,23 @@ async def read_projects(region: CloudRegion, folder: Folder, domain_names: Seque
             backends[domain.id].append(backend)
             if await _is_operated(backend, domain, identity, reader):
                 found.operated.add(backend.metadata.name)
-    await add_roles(identity, found.drafts, backends, folder.allowed_roles, f"{folder.kind} {folder.keystone.name}")
+
+    for draft in found.drafts:
+        add_place(draft, projects)
 
     allows_cleartext = folder.allows_cleartext or reader.url.startswith("http://")
     credential = {"passwordSecretRef": {"name": "unused"}}
     spec = {"authURL": reader.url, "allowCleartext": allows_cleartext, "adminCredential": credential}
     keystone = EXTERNAL.parse({"metadata": {"name": folder.keystone.name}, "spec": spec})
 
-    store = Store((), ())
+    store = Store((PROJECT_CONTROLLER,), ())
     async with Sessions(guarded=overlay) as http:
         ctx = ReconcileContext(store.client, store.cache, http, clock=lambda: now, is_command=True)
-        await _add_services(Cloud(ctx, identity, Reads(), folder.keystone.namespace, keystone), region, found)
+        cloud = Cloud(ctx, identity, Reads(), folder.keystone.namespace, keystone)
+
+        label = f"{folder.kind} {folder.keystone.name}"
+        await add_roles(Holders(cloud, folder.keystone), found.drafts, backends, folder.allowed_roles, label)
+        await _add_services(cloud, region, found)
     return found
 
 

@@ -15,9 +15,11 @@ from moorage.keystone.backend_settings.markers import Lineage
 from moorage.keystone.backend_settings.render import VARIANTS, Projection
 from moorage.keystone.delivery.records.mount import Delivery, Mount
 from moorage.keystone.delivery.records.proposal import Proposal
-from moorage.keystone.roles.assignments import Assignment, assignments_of, group_names
+from moorage.keystone.roles.assignments import Assignment, assignments_of, group_names, terms_of
+from moorage.keystone.roles.expiry import Expiries, expiries_of, key_of_role
+from moorage.keystone.roles.project_members import FileRole
 from moorage.keystone.roles.record import recorded_groups
-from moorage.keystone.roles.state import Obstacle, Projects, Roles
+from moorage.keystone.roles.state import Entry, Obstacle, Projects, Roles
 from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, AppliedGroup, KeystoneIdentityBackend
 from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX
 from moorage.runtime.rules import Unknown
@@ -236,15 +238,35 @@ class BackendState(ABC):
         return FINALIZER in self.in_effect.metadata.finalizers
 
     @cached_property
+    def expiries(self) -> Expiries:
+        """While an edit is held, its earlier times count at once, and its later ones wait."""
+        specs = (self.declared.spec, self.in_effect.spec) if self.holds_spec else (self.declared.spec,)
+        return expiries_of((term for spec in specs for term in terms_of(spec)), self.declared.status.expiries, self.now)
+
+    def has_expired(self, entry: Entry) -> bool:
+        """Whether a recorded assignment that is no longer declared has reached its `expiresAt`."""
+        names = key_of_role(*entry.names)
+        if any(key.startswith(names) for key in self.expiries.ended):
+            return True
+
+        key = FileRole("group", entry.group, entry.item.role, self.name).key
+        return any(key in item.ended for item in self.projects.entries if item.project_id == entry.item.project_id)
+
+    @cached_property
+    def own_assignments(self) -> tuple[Assignment, ...]:
+        ended = self.expiries.ended
+        return tuple(item for item in assignments_of(self.in_effect.spec) if not (ended and item.expiry_key in ended))
+
+    @cached_property
     def assignments(self) -> tuple[Assignment, ...]:
         """The backend's own assignments, and then those of its KeystoneProjects."""
         of_projects = (item for project in self.projects.entries for item in project.assignments)
-        return (*assignments_of(self.in_effect.spec), *of_projects)
+        return (*self.own_assignments, *of_projects)
 
     @cached_property
     def requested_assignments(self) -> tuple[Assignment, ...]:
         """The assignments to look up and grant."""
-        return (*assignments_of(self.in_effect.spec), *self.projects.requested)
+        return (*self.own_assignments, *self.projects.requested)
 
     @cached_property
     def group_names(self) -> list[str]:

@@ -73,6 +73,6 @@ def _lost[Item: (RoleAssignment, ExtraRoleAssignment)](old: Item, new: Item, hom
 
 
 def _lines(item: RoleAssignment | ExtraRoleAssignment) -> dict[str, str | bool]:
-    values = item.model_dump(by_alias=True, exclude_none=True)
+    values = item.model_dump(by_alias=True, exclude_none=True, exclude={"expires_at"})
     project = values.pop("project", {})
     return values | {f"project.{name}": value for name, value in project.items()}

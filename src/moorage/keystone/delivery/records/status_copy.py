@@ -19,6 +19,7 @@ STATUS_COPY: Final = StatusCopy(
         "disabledAccounts",
         "domainConfig",
         "domainRenewals",
+        "expiries",
         "ownsRoles",
         "rejections",
     ),

@@ -9,9 +9,9 @@ from difflib import get_close_matches
 from moorage.core.digest import json_digest
 from moorage.core.edits import HeldChange
 from moorage.core.holds import untested
-from moorage.keystone.backend.reconcile.roles.project_entries import mapped_names
 from moorage.keystone.backend_settings.causes import SUSPECTED_TYPO
 from moorage.keystone.delivery.records.accepted import accepted_backend, with_fields
+from moorage.keystone.roles.backend_groups import mapped_names
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.federation import FederationGroup
 

@@ -5,9 +5,10 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from moorage.core.health import Result
-from moorage.keystone.backend.reconcile.roles.binds import count_failure, lookup_attempts
+from moorage.keystone.backend.reconcile.roles.binds import lookup_attempts
 from moorage.keystone.mapping.references import Reference
 from moorage.keystone.roles.assignments import group_names
+from moorage.keystone.roles.binds import count_failure
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import Forbidden, IdentityError
 from moorage.runtime.context import ReconcileContext

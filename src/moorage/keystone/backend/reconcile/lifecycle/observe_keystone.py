@@ -70,7 +70,7 @@ def read_state[State: BackendState](
         conflicting=conflicts_of(ctx, backend, obj, mount),
         successors=successors_of(ctx, obj),
         deletion_age=_deletion_age(backend, ctx.now()),
-        projects=projects_of(ctx.cache, obj, backend),
+        projects=projects_of(ctx.cache, obj, backend, ctx.now()),
     )
     return _with_external_keystone(ctx, state, cloud) if cloud else _with_identity(ctx, state, stored_keystone)
 

@@ -32,7 +32,7 @@ async def with_demotions[State: BackendState](ctx: ReconcileContext, state: Stat
         demotions = await _demotions(ctx, state, identity, candidates)
 
         grants = state.roles.grants
-        for group in sorted({item.new.group for item in demotions}):
+        for group in sorted({item.new.holder for item in demotions}):
             grants |= await identity.access.grants_of(group)
 
         # A higher role that someone has revoked by hand shows no access that the group may keep.

@@ -38,8 +38,8 @@ class GrantReader:
         """Return the existing grants among `declared`, and possibly others of their groups. Raises IdentityError."""
         by_group: dict[str, set[Grant]] = defaultdict(set)
         for grant in declared:
-            if grant.group:
-                by_group[grant.group].add(grant)
+            if grant.holder:
+                by_group[grant.holder].add(grant)
 
         has_many_projects = len(state.projects.requested) > RECHECKS_PER_RECONCILE
         if has_many_projects and (listed := await _by_role(identity, by_group)) is not None:
@@ -88,5 +88,5 @@ async def _by_role(identity: Identity, declared: dict[str, set[Grant]]) -> froze
         raise
 
     found = wanted.intersection(grant_in(item) for listed in lists for item in listed)
-    on_system = {grant.group: declared[grant.group] for grant in wanted - found if grant.scope == SYSTEM}
+    on_system = {grant.holder: declared[grant.holder] for grant in wanted - found if grant.scope == SYSTEM}
     return found | await _existing(identity, on_system)

@@ -1,6 +1,6 @@
 """Resolve role assignments to IDs, and read which of them exist."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
@@ -11,7 +11,7 @@ from moorage.keystone.backend.reconcile.state import BackendState
 from moorage.keystone.connection.caches import shared_cache
 from moorage.keystone.roles.assignments import Assignment, Project
 from moorage.keystone.roles.record import assigned
-from moorage.keystone.roles.state import ROLE_REFUSED, Obstacle, Roles
+from moorage.keystone.roles.state import ROLE_REFUSED, Obstacle, Roles, role_obstacle
 from moorage.openstack.identity.access import SYSTEM, Grant, Scope
 from moorage.openstack.identity.administrators import CLOUD_WIDE_ROLES
 from moorage.openstack.identity.client import Identity
@@ -85,16 +85,6 @@ async def _renamed(state: BackendState, identity: Identity, roles: Roles) -> dic
     return renamed
 
 
-def _role_obstacle(assignment: Assignment, role: str | None, cloud_wide: Collection[str]) -> Obstacle | None:
-    """Check a KeystoneProject's entry, given the ID of its role."""
-    if not role:
-        return Obstacle("RoleNotFound", f"Keystone has no role {assignment.role!r}. Correct the name, or create it")
-    if role in cloud_wide:
-        why = f"role {assignment.role!r} is or implies a role that reaches beyond the project, such as admin"
-        return Obstacle(ROLE_REFUSED, f"{why}. Only a backend's spec.groups can give it")
-    return None
-
-
 def _grant_obstacle(
     state: BackendState, assignment: Assignment, roles: Mapping[str, str], project: str
 ) -> Obstacle | None:
@@ -147,7 +137,7 @@ class NameCache:
             if item.project:
                 scope = Scope("project", projects.get(item.project, ""), item.inherited)
 
-            if item.source and (obstacle := _role_obstacle(item, role, cloud_wide)):
+            if item.source and (obstacle := role_obstacle(item.role, role, cloud_wide)):
                 obstacles[item] = obstacle
                 continue
 

@@ -112,7 +112,7 @@ def _new_name(assignment: Assignment, replaced: Entry) -> str:
 
 def _removed(state: BackendState) -> list[Entry]:
     entries = undeclared(state) + (retained(state) if claims_all_roles(state) else [])
-    return [entry for entry in entries if entry.group_id]
+    return [entry for entry in entries if entry.group_id and not state.has_expired(entry)]
 
 
 def _closest[Named: (Assignment, Entry)](names: tuple[str, str, str], candidates: list[Named]) -> Named | None:
