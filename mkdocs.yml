@@ -149,6 +149,8 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - Systems:
           - reference/keystone-operations.md
           - reference/projects.md
+          - reference/project-members.md
+          - reference/expiring-roles.md
           - reference/project-import.md
           - reference/project-resources.md
           - reference/ldap.md

@@ -31,4 +31,5 @@ def test_teams_demo_runs_to_its_end():
     result = subprocess.run([*MOORAGE, "demo", "teams"], capture_output=True, text=True, check=False)
 
     assert result.returncode == 0, result.stdout + result.stderr
+    assert "the role has ended by itself" in result.stdout
     assert "the volume is still available" in result.stdout

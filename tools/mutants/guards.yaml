@@ -500,6 +500,11 @@ moorage/keystone/project/markers.py:
 moorage/keystone/project/members.py:
   tests: [tests/keystone/project/test_members.py]
 
+# Single users, end dates, and the roles that no file gives
+moorage/keystone/roles/expiry.py:
+  tests: [tests/keystone/test_expiry_rules.py]
+  functions: [expiries_of, _edited, written_time]
+
 # The deletion of a project
 moorage/keystone/project/decide_deletion.py:
   tests: [tests/keystone/project/test_deletion_rules.py]

@@ -1,19 +1,23 @@
-"""The teams demo: onboard a team with one file, remove that file, and restore it without losing a volume."""
+"""The teams demo: onboard a team with one file, let a role expire, remove the file, and restore it with its volume."""
 
 import asyncio
 import contextlib
 import os
 import textwrap
 from dataclasses import dataclass
+from datetime import timedelta
 from pathlib import Path
 from typing import Final
 
+import aiohttp
 import yaml
 
 from moorage.app.connection.cluster import kind_named
 from moorage.app.machine.prerequisites import DEMO_IMAGES
+from moorage.app.resources.status import state_of
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject, Key
+from moorage.core.timestamps import format_timestamp, utc_now
 from moorage.demo import cinder, ldap
 from moorage.demo.cloud import SPACE, Cloud, read_example
 from moorage.demo.console import Console
@@ -45,6 +49,9 @@ _OTHER_FILE: Final = (
     TEAM_FILE.partition("  quotas:")[0].replace("delivery", "office").replace("ship_crew", "admin_staff")
 )
 
+_CONTRACTOR: Final = "professor"
+_CONTRACT: Final = timedelta(seconds=20)
+
 _COMMANDS: Final = (
     f"moorage status -n {SPACE}",
     f"moorage tree KeystoneProject {TEAM.name} -n {SPACE}",
@@ -71,6 +78,7 @@ async def run(console: Console, folder: Path, keep: bool) -> None:
         await demo.deploy(directory)
         await demo.onboard()
         await demo.use_storage()
+        await demo.hire_contractor()
         await demo.offboard()
         await demo.restore()
         await demo.review(folder)
@@ -130,6 +138,30 @@ class _Demo:
         has_default = (await _volume(professor, id))["volume_type"] == "standard"
         self.console.expect(status == "available" and has_default, "its volume without a type gets the type standard")
 
+    async def hire_contractor(self) -> None:
+        self.console.step(f"Give a contractor a role for {_CONTRACT.seconds} seconds")
+        ends_at = format_timestamp(utc_now() + _CONTRACT)
+        entry = f'    - {{name: {_CONTRACTOR}, domainName: {ldap.DOMAIN}, roles: [member], expiresAt: "{ends_at}"}}'
+        self.console.print(textwrap.indent(f"  users:\n{entry}", "     "))
+
+        await self.cloud.apply(yaml.safe_load(f"{TEAM_FILE}\n  users:\n{entry}"))
+        await self.cloud.follow(PROJECTS, TEAM, lambda obj: state_of(obj).ready and bool(state_of(obj).next_expiry))
+
+        keystone = await self.cloud.address()
+        contractor = (await self._log_in(_CONTRACTOR)).at(keystone)
+        path = f"/users/{contractor.details['user']['id']}/application_credentials"
+        created = await contractor.call("POST", path, {"application_credential": {"name": "deploy"}})
+        credential = {name: created["application_credential"][name] for name in ("id", "secret")}
+        works = await _can_log_in_with(contractor, credential)
+        self.console.expect(works, f"{_CONTRACTOR} logs in, and creates an application credential that works too")
+
+        self.console.waiting_for = f"the role expires at {ends_at}"
+        await self.cloud.follow(PROJECTS, TEAM, lambda obj: state_of(obj).ready and not state_of(obj).next_expiry)
+        is_refused = not (await self._log_in(_CONTRACTOR)).token and not await _can_log_in_with(contractor, credential)
+        self.console.expect(
+            is_refused, "the role has ended by itself, so both the login and the credential are refused"
+        )
+
     async def offboard(self) -> None:
         self.console.step("Remove the team's file")
         await self.cloud.delete(PROJECTS, TEAM)
@@ -181,6 +213,12 @@ class _Demo:
 
 async def _volume(api: Session, id: str) -> JsonObject:
     return dict((await api.call("GET", f"/volumes/{id}"))["volume"])
+
+
+async def _can_log_in_with(keystone: Session, credential: JsonObject) -> bool:
+    identity = {"methods": ["application_credential"], "application_credential": credential}
+    async with aiohttp.request("POST", f"{keystone.url}/auth/tokens", json={"auth": {"identity": identity}}) as reply:
+        return reply.ok
 
 
 async def _is_refused(api: Session, status: int, **volume: object) -> bool:

@@ -91,7 +91,7 @@ def _keystones():
                 "proxyResources": RESOURCES,
                 "trustedDashboards": ["https://horizon.example.test/auth/websso/"],
             },
-            "projects": {"allowedRoles": ["auditor"]},
+            "projects": {"allowedRoles": ["auditor"], "allowedParents": [{"name": "a", "domainName": "a"}]},
             "uwsgi": {"processes": 1},
             "plugins": [{"name": "a", "configSection": "plugin", "config": {"a": "b"}}],
             "middleware": [{"name": "a", "filterFactory": "a.b:factory", "config": {"a": "b"}}],
@@ -201,7 +201,7 @@ def _external_keystones():
         "adminCredential": {"passwordSecretRef": NAME},
         "caBundleSecretRef": NAME,
         "authMethods": ["password", "token"],
-        "projects": {"allowedRoles": ["auditor"]},
+        "projects": {"allowedRoles": ["auditor"], "allowedParents": [{"name": "a", "domainName": "a"}]},
     }
 
 
@@ -210,6 +210,8 @@ def _keystone_projects():
         "keystoneRef": NAME,
         "domainName": "university",
         "groups": [{"backendRef": NAME, "name": "optics", "roles": ["member", "reader"]}],
+        "users": [{"name": "a", "domainName": "Default", "roles": ["member", "reader"], "expiresAt": "never"}],
+        "tags": ["physics", "gpu"],
         "quotas": {"volume": {"gigabytes": 500}, "compute": {"cores": 64}, "network": {"floatingip": 2}},
         "volumeTypes": ["nvme", "archive"],
     }

@@ -27,7 +27,7 @@ def entry(*roles):
     return {"backendRef": {"name": "corp"}, "name": GROUP, "roles": list(roles)}
 
 
-def _manifest(kind, name, **fields):
+def manifest(kind, name, **fields):
     version = "v1" if kind == "Secret" else KIND.resource.api_version
     return {"apiVersion": version, "kind": kind, "metadata": {"name": name, "namespace": "openstack"}, **fields}
 
@@ -41,7 +41,7 @@ class Site(CloudCommands):
 
     def declare(self, name, /, **spec):
         spec = {"keystoneRef": REFERENCE, "domainName": "corp", "groups": [entry("member")]} | spec
-        self.write(f"project-{name}.yaml", _manifest(KIND.kind, name, spec=spec))
+        self.write(f"project-{name}.yaml", manifest(KIND.kind, name, spec=spec))
 
     def keystone_manifest(self):
         return next(yaml.safe_load_all((self.folder / "manifests/cloud.yaml").read_text()))
@@ -111,8 +111,8 @@ def site(folder, release=30):
         found = Site(folder, cloud)
         found.write(
             "cloud.yaml",
-            _manifest("ExternalKeystone", "cloud", spec=keystone),
-            _manifest("Secret", "bind", stringData={"username": CORP_READER, "password": CORP_PASSWORD}),
-            _manifest("KeystoneIdentityBackend", "corp", spec=backend),
+            manifest("ExternalKeystone", "cloud", spec=keystone),
+            manifest("Secret", "bind", stringData={"username": CORP_READER, "password": CORP_PASSWORD}),
+            manifest("KeystoneIdentityBackend", "corp", spec=backend),
         )
         yield found

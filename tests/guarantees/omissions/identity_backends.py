@@ -9,6 +9,7 @@ from tests.e2e.access.providers import OIDC, SAML
 from tests.e2e.access.sites import State30, StateWithApache30, output_of
 from tests.e2e.access.sources import OpenLDAP, backend_manifest
 from tests.e2e.sign_on.cloud import PROJECT
+from tests.keystone.project.harness import in_hours
 
 from moorage.keystone.types.backend import KIND as BACKEND_KIND
 from moorage.keystone.types.external import KIND as EXTERNAL_KIND
@@ -81,7 +82,10 @@ class LdapBackend(Backend):
     spec = spec_of(OpenLDAP.manifest) | {"roleOwnership": "All"}
     spec["ldap"]["groups"]["idAttribute"] = "cn"
     spec["groups"][1]["roleAssignments"].append({"role": "reader", "domain": True})
+    expired = {"role": "reader", "expiresAt": in_hours(-1)}
+    spec["groups"][0]["roleAssignments"].append(expired | {"project": dict(IN_PROJECT)})
     spec["groups"][1]["extraRoleAssignments"] = [
+        expired | {"system": True},
         {"role": "member", "project": IN_PROJECT, "inherited": True},
         {"role": "manager", "roleDomain": "Default", "project": dict(IN_PROJECT)},
         {"role": "reader", "domainName": "Default"},
@@ -233,6 +237,7 @@ UNJUDGED = {
     },
     "ExternalKeystone": {
         "without it, projects give fewer roles; see test_allowed_roles.py": "projects.allowedRoles",
+        "without it, fewer projects are created; see test_hierarchy.py": "projects.allowedParents",
         "it only affects Moorage's own connection or login, which fails without it": """
             allowCleartext caBundleSecretRef adminCredential.applicationCredentialSecretRef adminCredential.userName
             adminCredential.domainName adminCredential.projectName adminCredential.projectDomainName

@@ -409,6 +409,7 @@ UNJUDGED = {
     "Keystone": {
         **_SHARED,
         "without it, projects give fewer roles; see test_allowed_roles.py": "projects.allowedRoles",
+        "without it, fewer projects are created; see test_hierarchy.py": "projects.allowedParents",
         _TUNING: f"""{under("deployment", _PODS)} {under("jobs", _PLACEMENT)} {under("uwsgi", _UWSGI)}
             federation.proxyResources.** database.embedded.storageSize""",
         "a server excludes the embedded database, and Cinder's example has the same fields": under(

@@ -181,7 +181,7 @@ def test_largest_marker_fits_into_keystones_tags():
     marker = own_marker(resource(), claimant_of(resource(), stored("cloud", uid), backends), None)
     marker = marker._replace(retention=Retention.DISABLED, team=frozenset(f"{number:08}" for number in range(1600)))
 
-    tags = marked_tags(project(["billing", *KEPT.tags]), marker)
+    tags = marked_tags(["billing", *KEPT.tags], marker)
 
     assert len(tags) <= 80
     assert max(map(len, tags)) <= 255

@@ -10,13 +10,14 @@ from tests.fakes.keystone.services import DEFAULTS
 from tests.fakes.keystone.strict import ADMIN_PROJECT
 from tests.keystone.external.harness import REFERENCE
 from tests.keystone.plan import clouds
-from tests.keystone.project.harness import add_services, entry, project
+from tests.keystone.project.harness import add_services, entry, give, in_hours, local_group, project, user, user_roles
 from tests.keystone.state.harness import Site, directory, open_site
 
 from moorage.apiserver.patch import merge_patch
 from moorage.app.offline.lint import lint_files
 from moorage.cli.keystone.import_projects import command
 from moorage.core.errors import InputError
+from moorage.openstack.identity.directory import public_user_id
 from moorage.openstack.identity.errors import IdentityError
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Support for InfluxDB")]
@@ -146,11 +147,53 @@ async def test_roles_that_a_file_cannot_hold_are_reported(cloud):
     cloud.grant(optics, "reader", group="deleted")
     cloud.grant_to_user(optics, "member")
 
-    assert (await cloud.run())["optics"]["groups"] == [entry("staff", "member")]
-    assert len(cloud.lines("project-optics.yaml: not imported")) == 6
-    for cause in ("beyond the project", "domain-specific", "inherited", "no backend", "direct roles of users (1)"):
+    assert (await cloud.run())["optics"]["groups"] == [entry("staff", "member"), local_group("staff", "reader")]
+    assert len(cloud.lines("project-optics.yaml: not imported")) == 5
+    for cause in (
+        "beyond the project",
+        "domain-specific",
+        "inherited",
+        "cannot find that group",
+        "cannot find that user",
+    ):
         assert cloud.lines(cause)
     await cloud.check_nothing_would_change()
+
+
+async def test_removing_an_imported_file_leaves_nobody_whom_it_could_declare(cloud):
+    site = cloud.site
+    optics = cloud.add("optics", parent_id=cloud.add("physics"), tags=["gpu"])
+    cloud.grant(optics, "member", group=cloud.keystone.group("lab"))
+    give(site.cloud, cloud.keystone.user("robot"), "member")
+    give(site.cloud, public_user_id(site.cloud.domain_id("corp"), "u0"), "reader")
+
+    spec = (await cloud.run())["optics"]
+    assert (spec["groups"], spec["users"]) == ([local_group("lab")], [user(), user("u0", "reader", domain="corp")])
+    assert (spec["parent"], spec["tags"]) == ("physics", ["gpu"])
+    await cloud.check_nothing_would_change()
+
+    await site.change("apply", "-f", cloud.out, "--yes")
+    await site.change("apply", "--yes", "--prune")
+    assert (cloud.keystone.granted(), user_roles(site.cloud)) == (set(), set())
+
+
+async def test_user_whose_name_is_ambiguous_is_left_out(cloud):
+    cloud.add("optics")
+    cloud.keystone.user("guest")
+    give(cloud.site.cloud, cloud.keystone.user("guest"), "member")
+
+    assert "users" not in (await cloud.run())["optics"]
+
+
+async def test_dated_role_stays_in_its_backend(cloud):
+    cloud.add("optics")
+    role = {"role": "member", "project": {"name": "optics"}, "expiresAt": in_hours(1)}
+    await cloud.site.apply(
+        merge_patch(directory(), {"spec": {"groups": [{"name": "staff", "roleAssignments": [role]}]}})
+    )
+
+    assert "groups" not in (await cloud.run())["optics"]
+    assert "expiresAt" in (cloud.site.folder / "cloud.yaml").read_text()
 
 
 async def test_group_that_its_backend_cannot_find_is_left_out(cloud):

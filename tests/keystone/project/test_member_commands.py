@@ -85,7 +85,7 @@ async def test_withheld_role_is_granted_after_a_force(site):
     assert "spec.users[0]" in await site.change("apply", "--yes", status=1)
     assert user_roles(site.cloud) == set()
 
-    await site.run("force-rollout", "KeystoneProject/optics", "--yes")
+    await site.run("force-rollout", "KeystoneProject/optics")
     await site.change("apply", "--yes")
     assert user_roles(site.cloud) == {ROBOT}
 

@@ -4,6 +4,7 @@ import pytest
 from tests.keystone.external.harness import REFERENCE
 from tests.keystone.project.harness import entry, manifest
 
+from moorage.core.timestamps import utc_now
 from moorage.keystone.project.members import MemberRole, Standing, members_after, tracked_roles
 from moorage.keystone.types.project import KIND
 
@@ -32,7 +33,7 @@ def backend(*, group_id="g1", project="p1", domain="corp", is_deleted=False, **d
 
 def tracked(groups, backends, project="p1", /, **applied):
     resource = KIND.parse(manifest(REFERENCE, groups=groups) | {"status": {"projectID": project, "applied": applied}})
-    return tracked_roles(resource, resource.spec.groups, backends)
+    return tracked_roles(resource, resource.spec.groups, backends, utc_now())
 
 
 def standings(*given, **applied):

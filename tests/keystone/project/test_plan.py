@@ -71,11 +71,13 @@ async def test_released_project_is_named_with_the_roles_that_stay(site):
     keystone.user_assignments.append(direct)
     await site.apply(project(mode="Adopt"), project("empty", mode="Adopt", groups=None), directory())
 
-    empty, released, remaining = (await plan(site, directory()))["warnings"]
+    empty, released, remedy, remaining = (await plan(site, directory()))["warnings"]
 
     assert "/empty: will only be released" in empty
     assert "/optics: will only be released" in released
-    assert "these roles stay: role lead of user ada on project optics in domain corp. See" in remaining
+    assert "enabled: false" in remedy
+    assert "role lead of user ada on project optics in domain corp stays" in remaining
+    assert f"openstack role remove --user ada --project {optics} " in remaining
 
 
 async def test_role_that_moved_to_a_project_is_not_reported_as_lost(site):

@@ -37,7 +37,8 @@ async def test_hand_made_admin_is_reported_and_stays(teams, guest):
     await teams.env.settle()
 
     assert (await teams.reason(), teams.user_roles()) == ("UndeclaredRole", {("guest", "admin")})
-    assert all(name in await teams.message() for name in ("'guest'", "'admin'", "'optics'"))
+    message = await teams.message()
+    assert all(name in message for name in ("'guest'", "'admin'", "'optics'"))
 
 
 async def test_hand_made_role_of_a_local_group_is_reported(teams):

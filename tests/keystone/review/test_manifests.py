@@ -2,7 +2,7 @@
 
 import pytest
 import yaml
-from tests.keystone.project.harness import entry, project
+from tests.keystone.project.harness import entry, in_hours, project, user
 from tests.keystone.state.harness import directory
 
 from moorage.app.offline.lint import lint_files
@@ -69,9 +69,20 @@ def test_rename_or_a_move_to_a_teams_file_is_no_change(tmp_path):
 )
 def test_assignment_is_found_at_its_line(tmp_path, role, line):
     file = tmp_path / "cloud.yaml"
-    place = Locations(load(write(file, directory("reader"), project(), KEYSTONE)).manifests)(role)
+    place = Locations(load(write(file, directory("reader"), project(), KEYSTONE)).manifests)(role).place
 
     if line is None:
         assert place == "undeclared"
     else:
         assert file.read_text().splitlines()[int(place.rpartition(":")[2]) - 1].strip() == line
+
+
+def test_users_entry_is_found_with_its_end(tmp_path):
+    at = in_hours(1)
+    locate = Locations(load(write(tmp_path / "cloud.yaml", project(users=[user(expiresAt=at)]))).manifests)
+    role = NamedAssignment("user", "robot", "Default", "member", "", OPTICS, inherited=False)
+
+    assert locate(role).expires_at == at
+    assert (
+        locate(role._replace(kind="group")).place == locate(role._replace(holder_domain="corp")).place == "undeclared"
+    )

@@ -3,7 +3,9 @@
 from typing import Final
 
 from moorage.core.meta import JsonObject, text_at
+from moorage.keystone.connection.reference import BY_KEYSTONE as BACKEND_BY_KEYSTONE
 from moorage.keystone.connection.reference import keystone_id
+from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.project import KIND
 from moorage.openstack.identity.names import folded
 from moorage.runtime.spec import Index
@@ -28,8 +30,8 @@ def _place(project: JsonObject, name: str) -> str:
     return folded(f"{keystone_id(project)}/{text_at(project, 'spec', 'domainName')}/{name}")
 
 
-def _keystone_of(project: JsonObject) -> list[str]:
-    return [keystone_id(project)]
+def _keystone_of(obj: JsonObject) -> list[str]:
+    return [keystone_id(obj)]
 
 
 def _recorded_id(project: JsonObject) -> list[str]:
@@ -39,6 +41,7 @@ def _recorded_id(project: JsonObject) -> list[str]:
 
 INDICES: Final = (
     Index(KIND.resource, BY_KEYSTONE, _keystone_of, declared=True),
+    Index(BACKEND.resource, BACKEND_BY_KEYSTONE, _keystone_of, declared=True),
     Index(KIND.resource, BY_NAME, lambda project: [name_of(project)], declared=True),
     Index(KIND.resource, BY_PARENT, lambda project: [parent_of(project)], declared=True),
     Index(KIND.resource, BY_PROJECT_ID, _recorded_id),
