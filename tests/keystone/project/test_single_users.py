@@ -113,6 +113,15 @@ async def test_name_that_returns_to_the_directory_gets_nothing(teams):
     assert (await teams.reason(), teams.user_roles()) == ("RoleWithheld", set())
 
 
+async def test_backend_that_owns_all_roles_does_not_warn_of_a_declared_user(teams):
+    await teams.env.edit(roleOwnership="All")
+
+    await teams.apply(users=[user("u0", domain="corp")])
+
+    assert (await teams.reason(), await teams.backend_is_ready()) == ("AllReady", True)
+    assert "UserRolesFound" not in {event.reason for event in teams.env.events}
+
+
 async def test_domain_that_finds_nobody_revokes_nothing(teams):
     await teams.apply(users=[user("u0", domain="corp")], groups=[])
     granted = [*teams.keystone.user_assignments]

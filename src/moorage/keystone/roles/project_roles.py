@@ -5,7 +5,7 @@ and reports on them in `status.projects`. Both identify the entries by one revis
 """
 
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
@@ -21,6 +21,7 @@ from moorage.keystone.connection.reference import API_NOT_READY, NO_CREDENTIAL, 
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.expiry import Expiry
 from moorage.keystone.types.project import PROJECT_READY, BackendGroup, BackendRef, ProjectGroup
+from moorage.openstack.identity.access import Grant, Scope
 
 from .assignments import Assignment, Project, group_names
 from .expiry import expiries_of
@@ -69,6 +70,13 @@ def backends_of(project: JsonObject) -> list[str]:
 
 def _applied(project: JsonObject) -> JsonObject:
     return status_of(project).get("applied") or {}
+
+
+def direct_grants(project: JsonObject) -> Iterator[Grant]:
+    """Yield the recorded roles that a project gives without a backend."""
+    scope = Scope("project", text_at(project, "status", "projectID"))
+    for item in _applied(project).get("directRoles", ()):
+        yield Grant(item.get("id", ""), item.get("roleID", ""), scope, item["kind"])
 
 
 def ended_roles(project: JsonObject, now: datetime) -> frozenset[str]:

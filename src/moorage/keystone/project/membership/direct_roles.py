@@ -10,7 +10,7 @@ from difflib import get_close_matches
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from moorage.keystone.roles.expiry import Expiries
+from moorage.keystone.roles.expiry import Expiries, key_of_role
 from moorage.keystone.roles.project_members import FileRole
 from moorage.keystone.roles.project_roles import REQUEST_FAILED
 from moorage.keystone.roles.state import Obstacle
@@ -89,7 +89,7 @@ class DirectRoles:
         for entry in self.entries:
             resolved = self.resolved[entry.key]
             earlier = by_grant.get(resolved.grant) if resolved.grant else None  # its holder may have been renamed
-            record = earlier or by_key.get(entry.key) or new_record(entry, is_withheld=entry.holder in self._leavers)
+            record = earlier or by_key.get(entry.key) or new_record(entry, is_withheld=_holder(entry) in self._leavers)
             declared.append(self._declared(entry, resolved, record))
 
         new = [item.role for item in declared if item.obstacle and item.role.key not in by_key]
@@ -116,7 +116,7 @@ class DirectRoles:
         """The users who have lost a role and have none left, so that an edit of their roles lets them in no more."""
         settled = [record for record in self.stored if record.kind == "user" and record.state != "Pending"]
         present = (record for record in settled if grant_of(record, self.project) in self.existing)
-        return {entry_of(record).holder for record in settled} - {entry_of(record).holder for record in present}
+        return set(map(_holder, settled)) - set(map(_holder, present))
 
     def _declared(self, entry: FileRole, resolved: Resolved, earlier: DirectRole) -> Member:
         names = {"name": entry.name, "domain": entry.domain, "role": entry.role, "kept_for": None}
@@ -163,6 +163,10 @@ class DirectRoles:
                 yield Member(record, grant)
             elif grant and self.expects_late_request:
                 yield Member(record.model_copy(update={"state": "Pending"}), grant, must_end=True)
+
+
+def _holder(item: FileRole | DirectRole) -> str:
+    return key_of_role(item.kind, item.domain, item.name)
 
 
 def _replacement(role: FileRole, candidates: Iterable[FileRole]) -> str | None:
