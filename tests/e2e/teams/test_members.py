@@ -88,7 +88,8 @@ def test_import_declares_everyone_and_its_removal_ends_their_access(teams):
 def test_users_of_each_source_and_an_offboarding(in_use):
     teams, running = in_use
     add_user(teams, "leaver")
-    members = [user("leaver"), user("u1", domain="corp"), user("alice", domain="acme"), user("erin", domain="acme")]
+    guests = [user(f"{name}@example.org", domain="acme") for name in ("alice", "erin")]
+    members = [user("leaver"), user("u1", domain="corp"), *guests]
     declare(teams, "mixed", users=members)
     teams.apply(status=1)
     assert teams.obstacles()["mixed"][0] == "UserNotFound"
