@@ -228,6 +228,67 @@ spec:
                       they cannot be disabled before it is. Removing an entry moves no project.
                     maxItems: 1000
                     x-kubernetes-list-type: atomic
+                  quotaClasses:
+                    type: object
+                    additionalProperties:
+                      type: object
+                      description: A named set of limits and private volume types.
+                      properties:
+                        default:
+                          type: boolean
+                          description: Whether projects without spec.quotaClass have it. Exactly one class must.
+                        allowedProjects:
+                          type: array
+                          items:
+                            type: string
+                          description: The metadata.name of each KeystoneProject that may choose it. All may choose the default
+                            class.
+                          maxItems: 5000
+                          x-kubernetes-list-type: atomic
+                          example:
+                          - optics
+                        quotas:
+                          type: object
+                          description: Its limits. A project can only lower these, or the cloud's default for a key that is
+                            not here.
+                          properties:
+                            volume:
+                              type: object
+                              additionalProperties:
+                                type: integer
+                                format: int64
+                              description: Cinder's limits, such as gigabytes, volumes, or gigabytes_TYPE for one volume type.
+                              maxProperties: 320
+                              example:
+                                gigabytes: 500
+                            compute:
+                              type: object
+                              additionalProperties:
+                                type: integer
+                                format: int64
+                              description: Nova's limits, such as cores, instances, or ram in MiB.
+                              maxProperties: 32
+                              example:
+                                cores: 64
+                            network:
+                              type: object
+                              additionalProperties:
+                                type: integer
+                                format: int64
+                              description: Neutron's limits, such as floatingip or router.
+                              maxProperties: 64
+                              example:
+                                floatingip: 2
+                        volumeTypes:
+                          type: array
+                          items:
+                            type: string
+                          description: Its private volume types. A project can only list fewer.
+                          maxItems: 100
+                          x-kubernetes-list-type: atomic
+                    description: The limits that projects can have, by the name of a class. Without any, each project sets
+                      its own.
+                    maxProperties: 1000
             required:
             - authURL
             - adminCredential

@@ -219,9 +219,14 @@ spec:
                 - All
                 description: Assigned only reports the roles that no file gives, and All revokes them. When unset, the value
                   in effect stays, which is Assigned at first.
+              quotaClass:
+                type: string
+                description: One of the Keystone's spec.projects.quotaClasses; its default class when unset.
+                minLength: 1
+                maxLength: 253
               quotas:
                 type: object
-                description: The project's limits, which apply in every region.
+                description: The project's limits, which apply in every region. With a class, they can only lower it.
                 properties:
                   volume:
                     type: object
@@ -255,7 +260,7 @@ spec:
                 items:
                   type: string
                 description: Names of the private volume types that the project may use. It keeps its volumes of a removed
-                  type.
+                  type. With a class, they must be among its types, and are all of those when unset.
                 maxItems: 100
                 x-kubernetes-list-type: atomic
             required:
@@ -644,6 +649,50 @@ spec:
                       type: string
                     description: The managed volume types.
                     x-kubernetes-list-type: atomic
+                  allowance:
+                    type: object
+                    description: What was last declared. A reader's plan compares with it.
+                    properties:
+                      quotaClass:
+                        type: string
+                        description: Name of the class.
+                      quotas:
+                        type: object
+                        description: The limits.
+                        properties:
+                          volume:
+                            type: object
+                            additionalProperties:
+                              type: integer
+                              format: int64
+                            description: Cinder's limits, such as gigabytes, volumes, or gigabytes_TYPE for one volume type.
+                            maxProperties: 320
+                            example:
+                              gigabytes: 500
+                          compute:
+                            type: object
+                            additionalProperties:
+                              type: integer
+                              format: int64
+                            description: Nova's limits, such as cores, instances, or ram in MiB.
+                            maxProperties: 32
+                            example:
+                              cores: 64
+                          network:
+                            type: object
+                            additionalProperties:
+                              type: integer
+                              format: int64
+                            description: Neutron's limits, such as floatingip or router.
+                            maxProperties: 64
+                            example:
+                              floatingip: 2
+                      volumeTypes:
+                        type: array
+                        items:
+                          type: string
+                        description: Names of the volume types.
+                        x-kubernetes-list-type: atomic
               expiries:
                 type: object
                 additionalProperties:

@@ -74,7 +74,9 @@ def command(
     if options.state:
         from moorage.app.state.declare import Request
 
-        request = Request(found, target.namespace or "default", prune=prune, skipped=skipped)
+        request = Request(
+            found, target.namespace or "default", prune=prune, skipped=skipped, paths=(*filenames, *paths)
+        )
         change_cloud(options, request, dry_run=dry_run, current=current)
 
     from moorage.app.resources.apply import InvalidManifestsError, apply_manifests

@@ -11,8 +11,10 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import click
 
 from moorage.cli import completers
+from moorage.cli.init_repository import init_repository
 from moorage.cli.output import print_warning
 from moorage.core.errors import InputError
+from moorage.core.meta import Key
 from moorage.core.unfilled import MARKER
 
 if TYPE_CHECKING:
@@ -42,6 +44,7 @@ _MODES: Final = {
     ),
     "saml": _Mode("metadata", _PROVIDER, "https://idp.example.org/metadata"),
     "externalkeystone": _Mode("deployed_by"),
+    "repository": _Mode("os_cloud", ("host", "owner", "current"), "production"),
     "keystone": _Mode("public_url", ("dashboards",), "https://keystone.example.org/v3"),
 }
 
@@ -51,7 +54,7 @@ _MODES: Final = {
     "kind",
     required=False,
     help="A Moorage kind such as keystone or project, a backend type (ldap, active-directory, freeipa, oidc, saml,"
-    " nfs, rbd), or sample-directory.",
+    " nfs, rbd), sample-directory, or repository.",
     shell_complete=completers.starters,
 )
 @click.option("--name", help="Name of the resource. Default: depends on the kind.")
@@ -88,6 +91,15 @@ _MODES: Final = {
     "--dashboard", "dashboards", multiple=True, metavar="URL", help="Trust this /auth/websso/ URL. Repeatable."
 )
 @click.option("--deployed-by", type=click.Choice(["kolla-ansible"]), help="Tool that deploys an ExternalKeystone.")
+@click.option(
+    "--os-cloud",
+    metavar="NAME",
+    help="For a repository: import this entry of clouds.yaml.",
+    shell_complete=completers.clouds,
+)
+@click.option("--host", type=click.Choice(["gitlab", "github"]), help="Git host of that repository. Default: gitlab.")
+@click.option("--owner", metavar="@NAME", help="Its code owner, as the git host names them. Default: @cloud-owners.")
+@click.option("--current", type=_FILE, multiple=True, help="Keystone's and Apache's files, to import too. Repeatable.")
 @click.pass_context
 def command(
     context: click.Context,
@@ -113,6 +125,9 @@ def command(
 
     `init oidc --issuer` and `init saml --metadata` do the same for a provider, and print what to register there.
 
+    `init repository --os-cloud NAME` imports a cloud in use into a new folder, with one file for each team, their code
+    owners and a pipeline. It changes nothing in the cloud.
+
     Example:  moorage init keystone
     """
     from moorage.app.offline.new_files import create_files
@@ -123,9 +138,14 @@ def command(
     if kind is None:
         raise click.UsageError(f"Name one of the starters {', '.join(STARTERS)}")
 
+    given = {name: value for name, value in options.items() if value not in (None, False, ())}
+    if kind == "repository":
+        _check_options(context, kind, given)
+        init_repository(out, Key(namespace or "openstack", name or "keystone"), **given)
+        return
+
     destination = destination_of(kind, name, namespace, out)
     starter = "ldap" if destination.starter in DIRECTORIES else destination.starter
-    given = {name: value for name, value in options.items() if value not in (None, False, ())}
     _check_options(context, starter, given)
 
     is_plain = not given and namespace is None
@@ -176,6 +196,8 @@ def _next_step(destination: Destination, out: Path, new_project: str) -> str:
     apply = f"moorage apply {folder} --os-cloud kolla-admin --state {state} --current /etc/kolla"
     export = f"moorage export {folder} --layout kolla-native --out /etc/kolla"
 
+    if destination.starter == "project" and out.name == "teams" and (root.resolve().parent / "CODEOWNERS").exists():
+        return "add the file to CODEOWNERS, and open a merge request"
     if destination.starter == "externalkeystone":
         return f"add a backend, as with: moorage init ldap --out {folder}"
     if destination.parent.deployed_by:

@@ -1,6 +1,7 @@
 """The manifests that commands read."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -41,19 +42,38 @@ def all_paths(filenames: tuple[str, ...], paths: tuple[str, ...]) -> tuple[str, 
 def read_manifests(paths: Sequence[str], target: Target, *, allow_empty: bool = False) -> Input:
     """Read the objects and report those that are left out, or raise InputError if there is no object."""
     from moorage.runtime.manifests import files as manifest_files
+    from moorage.runtime.manifests.notes import Blocked
 
     if not paths:
         raise click.UsageError("Name the manifests with -f PATH")
 
     found = manifest_files.load(paths, partial(_default_namespace, target))
+    context = click.get_current_context()
+    has_state = bool(context.params.get("state"))  # its plan lists the blocked files
+
+    blocked = [note for note in found.notes if isinstance(note, Blocked)]
+    if blocked and not has_state:
+        context.with_resource(_failing_afterwards())
     for note in found.notes:
-        print_stderr(str(note))
+        if not (has_state and note in blocked):
+            print_stderr(str(note))
     for override in found.overrides:
         print_warning(f"{override.label}: {override}")
 
     if not (found.manifests or allow_empty):
         raise InputError(", ".join(paths), "contains no object", "Name a file or folder with manifests")
     return found
+
+
+@contextmanager
+def _failing_afterwards() -> Iterator[None]:
+    """Let the command finish for the other files, and then exit with status 1 unless it has failed by itself."""
+    try:
+        yield
+    except click.exceptions.Exit as end:
+        if end.exit_code not in (0, 4):
+            raise
+    raise click.exceptions.Exit(1)
 
 
 def _default_namespace(target: Target) -> str:

@@ -36,9 +36,10 @@ if TYPE_CHECKING:
     "--old",
     multiple=True,
     metavar="PATH",
-    help="For a Keystone that Moorage deploys: the manifests that are in effect. Repeatable.",
+    help="The manifests before an edit, such as those of the default branch. Repeatable.",
     shell_complete=completers.paths,
 )
+@click.option("--allow-expired", is_flag=True, help="Exit with status 0 if the only changes end expired roles.")
 @current_option
 @click.option(
     "--kubeconfig",
@@ -64,6 +65,7 @@ def command(
     os_cloud: str | None,
     delete: bool,
     old: tuple[str, ...],
+    allow_expired: bool,
     current: tuple[Path, ...],
     kubeconfig: str | None,
     context: str | None,
@@ -82,8 +84,11 @@ def command(
     For a Keystone that Moorage deploys, name the previous manifests with --old. The plan then needs no cluster, treats
     backends and projects that only --old has as deleted, and counts the affected users.
 
-    Marks the changes that may widen access, cut access or change user IDs. It needs a system reader or an
-    administrator, writes nothing, and uses a cluster only with --kubeconfig or --context.
+    With both --state and --old, the plan is that of a merge request. It lists apart the changes and the faults that the
+    old manifests have too, and those do not count for the exit status. An edit that only removes access always passes.
+
+    Marks the changes that may widen access, cut access or change user IDs. It writes nothing, and uses a cluster only
+    with --kubeconfig or --context. A system reader can plan, but only an administrator sees the quotas in the cloud.
 
     Exits with status 0 if nothing would change, 4 if something would, 1 if a backend would be held back or blocked,
     and 3 if Keystone or the files in use could not be read.
@@ -101,15 +106,18 @@ def command(
         from moorage.app.state.cloud import Cloud
         from moorage.openstack.clouds.credentials import open_cloud
         from moorage.runtime import logs
+        from moorage.runtime.manifests.notes import Blocked
+        from moorage.runtime.manifests.team_files import team_path
 
     check_state_options("out", "prune")
-    if old and (delete or current or kubeconfig or context or state):
-        raise click.UsageError("--old cannot be combined with --delete, --current, --kubeconfig, --context or --state")
+    if old and (delete or current or kubeconfig or context):
+        raise click.UsageError("--old cannot be combined with --delete, --current, --kubeconfig or --context")
 
     logs.configure_for_command()
     target = Target(kubeconfig, context, namespace if kubeconfig or context else namespace or "default")
-    manifests, skipped, _ = read_manifests(all_paths(filenames, paths), target)
-    previous = read_manifests(old, target).manifests if old else ()
+    paths = all_paths(filenames, paths)
+    manifests, skipped, _ = read_manifests(paths, target)
+    previous, skipped_before, _ = read_manifests(old, target) if old else ([], [], [])
     if not (prune or old):
         refuse_other_systems(manifests)
 
@@ -135,9 +143,17 @@ def command(
             from moorage.app.state.declare import Request
             from moorage.app.state.session import Session
 
-            request = Request(manifests, namespace or "default", delete, prune, skipped)
-            report = asyncio.run(Session(state, out, cloud, request, allowed).plan(complete))
+            request = Request(manifests, namespace or "default", delete, prune, skipped, paths)
+            session = Session(state, out, cloud, request, allowed)
+            report = asyncio.run(session.plan(complete))
+            if old:
+                earlier = replace(request, manifests=previous, skipped=skipped_before, paths=old)
+                report = asyncio.run(session.since(earlier, report, complete))
         elif old:
+            blocked = {team_path(note.file, paths) for note in skipped if isinstance(note, Blocked)}
+            manifests += [
+                item for item in previous if team_path(item.file, old) in blocked
+            ]  # or they would look deleted
             report = asyncio.run(plan_commit(previous, manifests, namespace or "default", cloud, allowed))
             report = replace(report, affected=affected_users(report.changes, cloud.api))
         elif kubeconfig or context:
@@ -149,14 +165,14 @@ def command(
         click.echo(report.to_markdown())
     else:
         print_report(report, Output(output))
-    raise click.exceptions.Exit(_exit_status(report))
+    raise click.exceptions.Exit(_exit_status(report, allow_expired=allow_expired))
 
 
-def _exit_status(report: PlanReport) -> int:
+def _exit_status(report: PlanReport, *, allow_expired: bool) -> int:
     if report.has_failed_reads:
         return 3
     if report.obstacles:
         return 1
-    if report.changes:
+    if any(not (allow_expired and change.is_expiry) for change in report.changes):
         return 4
     return 3 if report.may_hide_changes else 0

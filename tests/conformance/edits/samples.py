@@ -52,6 +52,12 @@ SCALED = {
         "behavior": {"scaleDown": {"stabilizationWindowSeconds": 60}},
     },
 }
+QUOTAS = {"volume": {"gigabytes": 500}, "compute": {"cores": 64}, "network": {"floatingip": 2}}
+PROJECT_POLICY = {
+    "allowedRoles": ["auditor"],
+    "allowedParents": [{"name": "a", "domainName": "a"}],
+    "quotaClasses": {"small": {"default": True, "allowedProjects": ["a"], "quotas": QUOTAS, "volumeTypes": ["a"]}},
+}
 BOOTSTRAP = {"adminPasswordSecretRef": NAME}
 RBD = {"pool": "a", "user": "a", "monitors": ["mon.example.test"], "networks": ["192.0.2.0/24"], "keySecretRef": NAME}
 NFS = {"server": "nfs.example.test", "path": "/volumes"}
@@ -91,7 +97,7 @@ def _keystones():
                 "proxyResources": RESOURCES,
                 "trustedDashboards": ["https://horizon.example.test/auth/websso/"],
             },
-            "projects": {"allowedRoles": ["auditor"], "allowedParents": [{"name": "a", "domainName": "a"}]},
+            "projects": PROJECT_POLICY,
             "uwsgi": {"processes": 1},
             "plugins": [{"name": "a", "configSection": "plugin", "config": {"a": "b"}}],
             "middleware": [{"name": "a", "filterFactory": "a.b:factory", "config": {"a": "b"}}],
@@ -201,7 +207,7 @@ def _external_keystones():
         "adminCredential": {"passwordSecretRef": NAME},
         "caBundleSecretRef": NAME,
         "authMethods": ["password", "token"],
-        "projects": {"allowedRoles": ["auditor"], "allowedParents": [{"name": "a", "domainName": "a"}]},
+        "projects": PROJECT_POLICY,
     }
 
 
@@ -212,7 +218,7 @@ def _keystone_projects():
         "groups": [{"backendRef": NAME, "name": "optics", "roles": ["member", "reader"]}],
         "users": [{"name": "a", "domainName": "Default", "roles": ["member", "reader"], "expiresAt": "never"}],
         "tags": ["physics", "gpu"],
-        "quotas": {"volume": {"gigabytes": 500}, "compute": {"cores": 64}, "network": {"floatingip": 2}},
+        "quotas": QUOTAS,
         "volumeTypes": ["nvme", "archive"],
     }
 

@@ -74,6 +74,21 @@ class Site(CloudCommands):
         written = [yaml.safe_load(file.read_text()) for file in set(self.folder.glob("manifests/*")) - before]
         return {item["metadata"]["name"]: item["spec"] for item in written}
 
+    def attach_by_hand(self):
+        """Store the directory's settings as the cloud's owner did, empty the folder, and return the domain's ID."""
+        declared = self.folder / "manifests/cloud.yaml"
+        *_, backend = yaml.safe_load_all(declared.read_text())
+        declared.unlink()
+
+        password = CORP_PASSWORD.replace("$", "$$")  # Keystone substitutes variables
+        ldap = {"url": backend["spec"]["ldap"]["url"], "user": CORP_READER, "password": password, "suffix": CORP}
+        ldap |= {"user_tree_dn": f"ou=people,{CORP}", "user_id_attribute": "uid", "user_name_attribute": "uid"}
+        ldap |= {"group_tree_dn": f"ou=groups,{CORP}", "group_name_attribute": "cn"}
+
+        domain = self.create("domain", name="corp")
+        self.cloud.admin("PUT", f"/domains/{domain}/config", {"config": {"identity": {"driver": "ldap"}, "ldap": ldap}})
+        return domain
+
     def find(self, kind, name, **query):
         filters = "".join(f"&{field}={value}" for field, value in query.items())
         return next(iter(self.cloud.admin("GET", f"/{kind}s?name={name}{filters}")[f"{kind}s"]), None)

@@ -4,7 +4,7 @@ import pytest
 import yaml
 from tests.e2e.teams.site import OPTIONS, entry, site
 from tests.real.cloud_in_use import GROUP, cloud_objects
-from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER
+from tests.real.directory import CORP_PASSWORD
 from tests.real.existing_cloud import CLOUD
 
 from moorage.keystone.types.backend import ADOPT_CONFIG
@@ -19,18 +19,7 @@ COMMENT = "# Ask the platform team before you edit this file.\n"
 def teams(tmp_path):
     """The group has the role member on `web` and on `shop`, and the folder is empty."""
     with site(tmp_path) as running:
-        declared = tmp_path / "manifests/cloud.yaml"
-        *_, backend = yaml.safe_load_all(declared.read_text())
-        declared.unlink()
-
-        password = CORP_PASSWORD.replace("$", "$$")  # Keystone substitutes variables
-        ldap = {"url": backend["spec"]["ldap"]["url"], "user": CORP_READER, "password": password, "suffix": CORP}
-        ldap |= {"user_tree_dn": f"ou=people,{CORP}", "user_id_attribute": "uid", "user_name_attribute": "uid"}
-        ldap |= {"group_tree_dn": f"ou=groups,{CORP}", "group_name_attribute": "cn"}
-        domain = running.create("domain", name="corp")
-        config = {"identity": {"driver": "ldap"}, "ldap": ldap}
-        running.cloud.admin("PUT", f"/domains/{domain}/config", {"config": config})
-
+        domain = running.attach_by_hand()
         group = running.find("group", GROUP, domain_id=domain)["id"]
         role = f"groups/{group}/roles/{running.find('role', 'member')['id']}"
         for name in ("web", "shop"):

@@ -55,6 +55,7 @@ class Services:
             *(web.get(path + defaults, self._defaults) for path, defaults in quota_paths.items()),
             *(web.put(path, self._set_quota) for path in quota_paths),
             web.get("/{type:network}/v2.0/quotas/{id}/details", self._quota),
+            web.get("/{type:compute}/v2.1/os-quota-sets/{id}/detail", self._quota),
             web.get("/other/v2/quota-sets/{id}", self._share_quota),
             web.get(f"{volume}/types", self._types),
             web.get(f"{volume}/types/{{id}}/os-volume-type-access", self._type_access),
@@ -97,11 +98,12 @@ class Services:
     async def _quota(self, request):
         type_, project = request.match_info["type"], request.match_info["id"]
         limits = self._limits(type_, project)
-        if "usage" not in request.query:
+        if "usage" not in request.query and "/detail" not in request.path:
             return _quota_response(type_, limits)
 
         used = self.used[type_, project]
-        details = {key: {"limit": limit, "in_use": used.get(key, 0), "reserved": 0} for key, limit in limits.items()}
+        name = "used" if type_ == "network" else "in_use"
+        details = {key: {"limit": limit, name: used.get(key, 0), "reserved": 0} for key, limit in limits.items()}
         return _quota_response(type_, details)
 
     async def _share_quota(self, _request):

@@ -107,7 +107,7 @@ UNJUDGED = {
     "KeystoneProject": {
         "a manifest with false admits nobody, and only a written true undoes it; see test_ownership.py": "enabled",
         "a limit is no permission, and a removed one is never raised; see test_services.py": """
-            quotas.volume quotas.compute quotas.network
+            quotaClass quotas.volume quotas.compute quotas.network
         """,
     }
 }

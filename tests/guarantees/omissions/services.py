@@ -410,6 +410,7 @@ UNJUDGED = {
         **_SHARED,
         "without it, projects give fewer roles; see test_allowed_roles.py": "projects.allowedRoles",
         "without it, fewer projects are created; see test_hierarchy.py": "projects.allowedParents",
+        "without it, no limit is raised; see test_quota_classes.py": "projects.quotaClasses",
         _TUNING: f"""{under("deployment", _PODS)} {under("jobs", _PLACEMENT)} {under("uwsgi", _UWSGI)}
             federation.proxyResources.** database.embedded.storageSize""",
         "a server excludes the embedded database, and Cinder's example has the same fields": under(

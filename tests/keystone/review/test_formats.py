@@ -7,7 +7,7 @@ import pytest
 from tests.keystone.review.harness import ALICE, MEMBER, OPTICS, review_of
 from tests.real.chromium import chromium, profile
 
-from moorage.app.review.tables import page, write_csv
+from moorage.app.review.tables import csv_text, page, table
 from moorage.openstack.audit.findings import Gap
 
 MARKUP = "</script><img src=x onerror=\"document.title='run'\"><!--"
@@ -15,10 +15,9 @@ MARKUP = "</script><img src=x onerror=\"document.title='run'\"><!--"
 
 @pytest.mark.parametrize("name", ["=1+1", "+1", "-1", "@SUM(A1)", " =1", "\t=1"])
 def test_name_is_no_formula(name):
-    text = io.StringIO()
-    write_csv(review_of(MEMBER._replace(person=ALICE._replace(name=name)), gaps=[Gap("failed", "trusts", "why")]), text)
+    review = review_of(MEMBER._replace(person=ALICE._replace(name=name)), gaps=[Gap("failed", "trusts", "why")])
 
-    _, row, gap = csv.reader(io.StringIO(text.getvalue()))
+    _, row, gap = csv.reader(io.StringIO(csv_text(*table(review), review.gaps)))
     assert row[0] == f"'{name}@corp"
     assert gap[:2] == ["NOT SEEN", "trusts"]
 

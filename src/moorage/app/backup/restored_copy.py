@@ -54,7 +54,9 @@ def _is_self_contained_keystone(obj: JsonObject) -> bool:
 
 def _keystone_of(obj: JsonObject) -> Key | None:
     """Return the key of the deployed Keystone that the resource is or belongs to."""
-    if obj["kind"] == "KeystoneProject" and any(value_at(obj, "spec", name) for name in ("quotas", "volumeTypes")):
+    if obj["kind"] == "KeystoneProject" and any(
+        value_at(obj, "spec", name) for name in ("quotas", "volumeTypes", "quotaClass")
+    ):
         return None  # it writes to the services of the catalog
     if obj["kind"] in ("KeystoneIdentityBackend", "KeystoneProject") and keystone_type(obj).kind == "Keystone":
         return keystone_key(obj)

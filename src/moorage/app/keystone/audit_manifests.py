@@ -28,9 +28,12 @@ from moorage.runtime.pruning import KEPT_NAMESPACE
 
 
 class Manifests(NamedTuple):
+    """`omissions` are those of the `notes` that name what the files lack."""
+
     files: dict[str, str]
     notes: list[str]
     documents: dict[str, JsonObject]
+    omissions: list[str]
 
 
 def build_manifests(
@@ -56,6 +59,8 @@ def build_manifests(
     keystone, secrets = external_keystone.build(snapshot, key, api, _ca_bundle(api), results.values(), host)
 
     notes += [f"{label}: skipped: {why}" for label, why in found.skipped.items()]
+    omissions = [*notes, *(f"{label}: not imported: {line}" for label in results for line in results[label].left_out)]
+
     if keystone["spec"]["domainConfig"] == "API":
         notes.append(
             "note: domainConfig is API, which needs [identity] domain_configurations_from_database in Keystone"
@@ -72,7 +77,7 @@ def build_manifests(
     files = {f"{key.name}.secrets.yaml": dump_all(secrets)} if secrets else {}
     files[f"{key.name}.yaml"] = dump_all([namespace, keystone])
     documents = {url: document for result in results.values() for url, document in result.documents.items()}
-    return Manifests(files | files_of(results), notes, documents)
+    return Manifests(files | files_of(results), notes, documents, omissions)
 
 
 def _of_projects(result: Imported, existing: Sequence[Manifest]) -> set[Assignment]:

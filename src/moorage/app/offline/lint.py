@@ -4,7 +4,7 @@ import unicodedata
 from collections.abc import Iterator, Sequence
 
 from moorage.app.offline.limits import with_way_on
-from moorage.app.offline.team_files import team_file_errors
+from moorage.app.offline.team_files import edited_team_files
 from moorage.app.systems import admissions_of
 from moorage.core.masked_text import MASKED, masked_fields
 from moorage.core.meta import JsonObject, Key, value_at
@@ -15,6 +15,7 @@ from moorage.runtime.manifests import files as manifest_files
 from moorage.runtime.manifests import gitops
 from moorage.runtime.manifests.definitions import Override, keep_last
 from moorage.runtime.manifests.files import Manifest, Note
+from moorage.runtime.manifests.notes import Blocked
 from moorage.runtime.manifests.offline import (
     LATE_REFUSAL,
     REMARK,
@@ -44,12 +45,16 @@ def lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool = False,
     """
     given, notes, overrides = manifest_files.load(paths)
     notes += map(_overridden, overrides)
-    stored = _read_old(old, notes)
+    old_notes: list[Note] = []
+    stored = _read_old(old, old_notes)
+    notes += (Note(*note) for note in old_notes)  # an edit may be the repair of a blocked file
     result = lint_manifests(given, [item.object for item in stored])
 
     findings = [_with_severity(finding) for finding in result.findings if finding.rule != REMARK]
     notes += (_as_note(finding) for finding in result.findings if finding.rule == REMARK)
-    findings += team_file_errors(given, paths, stored, old)
+    notes += edited_team_files(given, paths, stored, old)
+    findings += (_team_file_error(note) for note in notes if isinstance(note, Blocked))
+    notes = [note for note in notes if not isinstance(note, Blocked)]
     if upgrade:
         findings += _upgrade_warnings(given)
 
@@ -85,6 +90,10 @@ def _with_project_changes(
     notes = (*result.notes, *project_changes.repetition_notes(given))
     settings = tuple(project_changes.setting_changes(given, stored)) if is_listed else ()
     return result._replace(findings=tuple(findings), notes=notes, settings=settings)
+
+
+def _team_file_error(note: Note) -> Finding:
+    return Finding(note.file, 1, "", "", "", "error", path_of(note.message), "TeamFile", note.message)
 
 
 def _with_severity(finding: Finding) -> Finding:
@@ -165,7 +174,9 @@ def admit_files(paths: Sequence[str]) -> LintResult:
     """
     given, notes, overrides = manifest_files.load(paths)
     result = _admit(given, ())
-    return result._replace(notes=(*notes, *map(_overridden, overrides)))
+    findings = (*result.findings, *(_team_file_error(note) for note in notes if isinstance(note, Blocked)))
+    notes = [note for note in notes if not isinstance(note, Blocked)]
+    return result._replace(findings=findings, notes=(*notes, *map(_overridden, overrides)))
 
 
 def _admit(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResult:

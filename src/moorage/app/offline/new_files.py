@@ -19,15 +19,20 @@ def create_files(out: Path, files: Mapping[str, str]) -> list[Path]:
     existing = list(readable_in(out))
     paths = {path: _without_conflicts(path, text, existing) for path, text in paths.items()}
 
+    write_new(paths, out)
+    return [*paths]
+
+
+def write_new(texts: Mapping[Path, str], out: Path) -> None:
     try:
         out.mkdir(parents=True, exist_ok=True)
-        for path, text in paths.items():
+        for path, text in texts.items():
+            path.parent.mkdir(parents=True, exist_ok=True)
             with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w", encoding="utf-8") as file:
                 file.write(text)
     except OSError as error:
         where = str(error.filename or out)
         raise InputError(where, f"cannot be written: {error.strerror}", "Name another folder with --out") from error
-    return [*paths]
 
 
 def _without_conflicts(path: Path, text: str, existing: Sequence[Manifest]) -> str:

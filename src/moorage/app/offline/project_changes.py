@@ -107,6 +107,7 @@ def _settings(project: KeystoneProject) -> dict[str, object]:
     spec = project.spec
     settings: dict[str, object] = {"name": project.project_name, "enabled": spec.enabled}
     settings |= {"parent": spec.parent, "tags": sorted(spec.tags or ()) or None, "roleOwnership": spec.role_ownership}
+    settings["quotaClass"] = spec.quota_class
     settings["deletionPolicy"] = None if spec.deletion_policy == "Retain" else spec.deletion_policy
     for service, limits in (spec.quotas or Quotas()).by_service.items():
         settings |= {f"quotas.{service}[{key}]": limit for key, limit in limits.items()}

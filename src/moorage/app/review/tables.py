@@ -1,12 +1,14 @@
 """Lay a review out as a table, for a terminal, a spreadsheet or a browser."""
 
 import csv
+import io
 import json
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from importlib.resources import files
-from typing import Final, TextIO
+from typing import Final
 
 from moorage.keystone.review.model import Review, Row
+from moorage.openstack.audit.findings import Gap
 
 HEADER: Final = ("PERSON", "ROLE", "SCOPE", "SOURCE", "DECLARED", "FIRST SEEN", "NOTE")
 _FORMULA_STARTS: Final = ("=", "+", "-", "@", "\t", "\r", "\n")
@@ -48,18 +50,19 @@ def summary(review: Review) -> str:
     return f"{review.url}: {'; '.join(parts)}"
 
 
-def write_csv(review: Review, stream: TextIO) -> None:
+def csv_text(header: Sequence[str], rows: Sequence[Sequence[str]], gaps: Sequence[Gap]) -> str:
     """A byte order mark makes a spreadsheet read UTF-8, and an apostrophe keeps a name from running as a formula."""
-    header, rows = table(review)
     padding = ("",) * (len(header) - 3)
-    rows += [("NOT SEEN", gap.object, gap.reason, *padding) for gap in review.gaps]
+    rows = [*rows, *(("NOT SEEN", gap.object, gap.reason, *padding) for gap in gaps)]
 
+    stream = io.StringIO()
     stream.write("\ufeff")
     writer = csv.writer(stream)
     writer.writerow(header)
     writer.writerows(
         [f"'{cell}" if cell.lstrip(" ").startswith(_FORMULA_STARTS) else cell for cell in row] for row in rows
     )
+    return stream.getvalue()
 
 
 def page(review: Review) -> str:

@@ -13,7 +13,6 @@ from moorage.app.plan.resources import (
     Name,
     Objects,
     Resources,
-    admit,
     assemble,
     created,
     ignored_manifests,
@@ -35,6 +34,7 @@ from moorage.runtime.manifests.files import Manifest, Note, text_of
 
 from .file import State
 from .pruning import check_prunable
+from .teams import Teams, admit_with_teams
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +45,7 @@ class Request:
         delete: delete the manifests' backends and projects instead of applying them.
         prune: delete the state's backends and projects that the manifests lack.
         skipped: the input that is missing from `manifests`.
+        paths: the files and folders that were read.
     """
 
     manifests: Sequence[Manifest]
@@ -52,6 +53,7 @@ class Request:
     delete: bool = False
     prune: bool = False
     skipped: Sequence[Note] = ()
+    paths: Sequence[str] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,6 +69,7 @@ class Declaration:
     requests: dict[str, dict[str, str]]
     kept: Collection[Name]
     undeclared: Collection[Name]
+    teams: Teams
 
 
 def declare(request: Request, state: State, url: str, digest_key: str) -> Declaration:
@@ -77,7 +80,9 @@ def declare(request: Request, state: State, url: str, digest_key: str) -> Declar
 
     # Admission would keep the stored annotations, such as a forced rollout that a manifest no longer has.
     unannotated = [merge_patch(obj, {"metadata": {"annotations": None}}) for obj in stored]
-    admitted = admit(usable_manifests(request.manifests, request.namespace), unannotated)
+    usable = usable_manifests(request.manifests, request.namespace)
+    teams = admit_with_teams(usable, request.skipped, request.paths, unannotated, state)
+    admitted = teams.admitted
     requests = {name: dict(annotations) for name, annotations in state.requests.items()}
 
     for (kind, key), obj in admitted.items():
@@ -89,6 +94,9 @@ def declare(request: Request, state: State, url: str, digest_key: str) -> Declar
             objects[kind, key] = created(obj | {"status": {}} if kind == EXTERNAL.kind else obj)
 
     named = {name for name in admitted if name[0] in MANAGED_KINDS and name in objects}
+    if not request.delete:  # their roles still expire
+        named |= {(PROJECT.kind, key) for key in teams.unchanged if not is_terminating(objects[PROJECT.kind, key])}
+
     others = {(obj["kind"], key_of(obj)) for obj in state.resources if not is_terminating(obj)} - named
     if request.prune and others:
         check_prunable([key for _, key in others], request.manifests, request.skipped)
@@ -121,8 +129,8 @@ def declare(request: Request, state: State, url: str, digest_key: str) -> Declar
     )
 
     if request.delete:
-        return Declaration(resources, requests, (), ())
-    return Declaration(resources, requests, named, sorted(others - deleted))
+        return Declaration(resources, requests, (), (), teams)
+    return Declaration(resources, requests, named, sorted(others - deleted), teams)
 
 
 def _empty_files(skipped: Sequence[Note], pruned: Collection[Name]) -> Iterator[str]:

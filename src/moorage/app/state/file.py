@@ -77,7 +77,8 @@ class State(BaseModel):
         requests: annotations that commands have set, by the `label` of a backend or project.
         released: the backends whose files have outlived them.
         history: oldest first. The file has it inside `keystone`.
-        projects: is left out of the file while it is empty.
+        projects: is left out of the file while it is empty, and so is `team_files`.
+        team_files: the file in the folder `teams` that holds each project, by its key.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -91,6 +92,7 @@ class State(BaseModel):
     released: list[str] = []
     history: list[Past] = []
     projects: list[dict[str, Any]] = []
+    team_files: dict[str, str] = {}
 
     @property
     def resources(self) -> list[dict[str, Any]]:
@@ -165,7 +167,9 @@ def _check(path: Path, checksum: object, content: object) -> None:
 
 def write_state(path: Path, state: State) -> str:
     """Replace the file, and return its checksum."""
-    content = state.model_dump(exclude={"history"} if state.projects else {"history", "projects"})
+    content = state.model_dump(
+        exclude={"history", *(name for name in ("projects", "team_files") if not getattr(state, name))}
+    )
     if state.history:
         content["keystone"]["history"] = [past.model_dump(exclude_defaults=True) for past in state.history]
 

@@ -120,6 +120,7 @@ class Journal:
         names = {label(obj["kind"], key_of(obj)) for obj in (*backends, *projects)}
         requests = {name: found for name, found in self.declaration.requests.items() if found and name in names}
 
+        files = self.declaration.teams.files
         released = released_in(self.published()).union(self.state.released)
         released -= {obj["spec"]["domain"]["name"] for obj in backends}
         return self.state.model_copy(
@@ -129,6 +130,7 @@ class Journal:
                 "projects": projects,
                 "requests": requests,
                 "released": sorted(released),
+                "team_files": {key: files[key] for obj in projects if (key := str(key_of(obj))) in files},
             }
         )
 

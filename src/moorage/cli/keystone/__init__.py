@@ -10,6 +10,7 @@ from moorage.cli.keystone import (
     import_projects,
     manage,
     offboard,
+    quotas,
     review,
     saml_metadata,
 )
@@ -23,5 +24,17 @@ def command() -> None:
     """
 
 
-for module in (audit, credentials, explain_login, import_, import_projects, manage, offboard, review, saml_metadata):
+_MODULES = (
+    audit,
+    credentials,
+    explain_login,
+    import_,
+    import_projects,
+    manage,
+    offboard,
+    quotas,
+    review,
+    saml_metadata,
+)
+for module in _MODULES:
     command.add_command(module.command)

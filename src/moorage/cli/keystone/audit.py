@@ -160,7 +160,7 @@ def _write_manifests(
     from moorage.app.offline.saved_documents import save_document
     from moorage.runtime.manifests.files import readable_in
 
-    files, notes, documents = build_manifests(api, snapshot, key, current, deployed_by, [*readable_in(folder)])
+    files, notes, documents, _ = build_manifests(api, snapshot, key, current, deployed_by, [*readable_in(folder)])
     for line in (*(f"wrote {path}" for path in create_files(folder, files)), *notes):
         print_stderr(line)
 

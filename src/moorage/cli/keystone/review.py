@@ -1,6 +1,5 @@
 """The `moorage keystone review` command."""
 
-import io
 import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -72,9 +71,7 @@ def _print(review: Review, output: str) -> None:
     elif output == "html":
         click.echo(tables.page(review), nl=False)
     elif output == "csv":
-        text = io.StringIO()
-        tables.write_csv(review, text)
-        click.echo(text.getvalue().encode(), nl=False)
+        click.echo(tables.csv_text(*tables.table(review), review.gaps).encode(), nl=False)
     else:
         _print_text(review)
 

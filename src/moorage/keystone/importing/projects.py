@@ -1,7 +1,7 @@
 """Read the settings of existing projects, as the parts of a KeystoneProject that would change nothing."""
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
@@ -143,14 +143,16 @@ def add_place(draft: Draft, projects: Mapping[str, Project]) -> None:
     draft.parts += (Part(f"tag {tag!r}", ("tags",), [tag]) for tag in sorted(draft.project.tags))
 
 
-async def add_quotas(cloud: Cloud, draft: Draft, service: Service, endpoints: Sequence[Endpoint]) -> None:
-    """Add the limits that differ from the defaults. A file's limit applies in every region."""
+async def add_quotas(
+    cloud: Cloud, draft: Draft, service: Service, endpoints: Sequence[Endpoint], always: Collection[str] = ()
+) -> None:
+    """Add the limits that differ from the defaults, and those of `always`. A file's limit applies in every region."""
     quotas = [await read_quota(cloud, service, endpoint, draft.project.id) for endpoint in endpoints]
 
     changed: set[str] = set()
     for quota in quotas:
         defaults = await read_defaults(cloud, service, quota.endpoint)
-        changed |= {key for key, limit in quota.limits.items() if limit != defaults.get(key, limit)}
+        changed |= {key for key, limit in quota.limits.items() if key in always or limit != defaults.get(key, limit)}
 
     for key in sorted(changed):
         label = f"the {service} quota {key}"
@@ -159,6 +161,16 @@ async def add_quotas(cloud: Cloud, draft: Draft, service: Service, endpoints: Se
             draft.leave_out(label, "it differs between regions")
         else:
             draft.parts.append(Part(label, ("quotas", service, key), limit))
+
+
+async def common_defaults(
+    cloud: Cloud, service: Service, endpoints: Sequence[Endpoint], keys: Collection[str]
+) -> dict[str, int]:
+    """Return the defaults of those keys on which all regions agree."""
+    first, *others = [await read_defaults(cloud, service, endpoint) for endpoint in endpoints]
+    return {
+        key: first[key] for key in sorted(first) if key in keys and all(item.get(key) == first[key] for item in others)
+    }
 
 
 async def add_volume_types(cloud: Cloud, draft: Draft, endpoints: Sequence[Endpoint]) -> None:

@@ -34,6 +34,7 @@ from .edits import edit_warnings
 from .indices import name_of
 from .markers import is_own_tag
 from .services.admission import check_quotas
+from .services.classes import with_class
 
 _MAX_CHARACTER: Final = "\uffff"
 """Keystone's tables in MySQL store at most three bytes per character."""
@@ -62,6 +63,7 @@ def validate(review: Review) -> Verdict:
             *check_terms(_terms(project), _terms(old), review.now),
             *check_quotas(project.spec.quotas or Quotas()),
             *_check_volume_types(project.spec),
+            *_check_class(project, old, review.parent),
             *(edit_warnings(old, project) if old else ()),
         ],
     )
@@ -133,6 +135,16 @@ def _check_parent(
 
 def _late_refusal(message: str, keystone: JsonObject | None) -> str:
     return Remark(message) if keystone is None else LateRefusal(message)  # the Keystone may be in another folder
+
+
+def _check_class(project: KeystoneProject, old: KeystoneProject | None, keystone: JsonObject | None) -> Iterator[str]:
+    """A line that the owner's edit has put above the class is only noted, so that it blocks no other edit."""
+    classed = with_class(project, keystone)
+    if classed.refusal:
+        yield _late_refusal(classed.refusal, keystone)
+
+    stored = with_class(old, keystone).excess if old else ()
+    yield from (Remark(item) if item in stored else LateRefusal(item) for item in classed.excess)
 
 
 def _check_tags(spec: Spec) -> Iterator[FieldError]:

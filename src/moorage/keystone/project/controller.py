@@ -5,7 +5,7 @@ from typing import Final
 
 from moorage.core import conditions
 from moorage.core.health import health_of
-from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of
+from moorage.core.meta import JsonObject, Key, annotations_of, is_terminating, key_of, status_of
 from moorage.core.pause import is_paused
 from moorage.keystone.connection.deployed import usability
 from moorage.keystone.connection.reference import external_id, keystone_id, keystone_key, keystone_type
@@ -44,6 +44,8 @@ def _availability(keystone: JsonObject) -> tuple[object, ...]:
         is_terminating(keystone),
         is_paused(keystone),
         reclaimed_ids([keystone]),
+        keystone["spec"].get("projects"),
+        annotations_of(keystone),
     )
 
 

@@ -14,11 +14,12 @@ from moorage.runtime.spec import Finalized
 
 from .decide_deletion import deletion_step
 from .decide_roles import role_step
-from .holds import NOT_DISABLED
+from .holds import NOT_DISABLED, first_class_takes_away
 from .markers import TAGS_PER_PROJECT, Retention, marked_tags, marker_of, with_declared_tags
 from .ownership import is_adopted, own_marker
 from .retention import why_children_block
-from .services.decide import POLL, declared_keys, quota_step, type_step
+from .services.classes import ABOVE_CLASS, CLASS_REFUSED
+from .services.decide import POLL, declared_keys, joined, quota_step, type_step
 from .state import CreateProject, Plan, ProjectState, UpdateProject
 
 type RuleResult = Plan | Outcome | None
@@ -221,10 +222,25 @@ def is_recorded(state: ProjectState) -> bool:
 
 def service_steps(state: ProjectState) -> tuple[RuleResult, RuleResult]:
     """Return the next steps for the quotas, and for the volume types."""
-    if state.services is not None:
-        return quota_step(state.resource, state.services), type_step(state.resource, state.services)
+    if refusal := state.classed.refusal:
+        return Waiting(CLASS_REFUSED, f"{refusal}. The limits stay as they are", after=HEALTHY_POLL), None
+    if held := first_class_takes_away(state):
+        return Waiting(held.cause, held.message, after=HEALTHY_POLL), None
 
-    if not (state.found and uses_services(state.resource)):
+    quotas, types = _steps_within_class(state)
+    excess = joined(tuple(Waiting(ABOVE_CLASS, str(item), after=HEALTHY_POLL) for item in state.classed.excess))
+    return quotas or excess, types
+
+
+def _steps_within_class(state: ProjectState) -> tuple[RuleResult, RuleResult]:
+    services = state.services
+    if services is not None and state.is_entering_class:
+        faults = joined(tuple(fault.obstacle for fault in (*services.quota_faults, *services.type_faults)))
+        return faults or RECORDING, None
+    if services is not None:
+        return quota_step(state.resource, services), type_step(state.resource, services)
+
+    if state.skips_services or not (state.found and uses_services(state.resource)):
         return None, None
 
     waiting = keystone_responds(state) or RECORDING  # the catalog is Keystone's

@@ -40,7 +40,7 @@ def direct_step(state: ProjectState) -> WriteRoles | None:
     due = [item for item in direct.to_grant if item.grant not in membership.failed]
     awaiting = {item.record.id for item in due}
 
-    revocations = [_write(item, _why_ended(state, item)) for item in direct.to_revoke if item.record.id not in awaiting]
+    revocations = [_revocation(state, item) for item in direct.to_revoke if item.record.id not in awaiting]
     if membership.owns_all:
         revocations += (RoleWrite(item.grant, item.description, "no file gives it") for item in membership.revocable)
     if writes := tuple(write for write in revocations if write.grant not in membership.failed):
@@ -52,15 +52,15 @@ def direct_step(state: ProjectState) -> WriteRoles | None:
     return WriteRoles(writes, revokes=False) if writes else None
 
 
-def _write(member: Member, why: str = "") -> RoleWrite:
+def _write(member: Member) -> RoleWrite:
     assert member.grant is not None
-    return RoleWrite(member.grant, str(member.role), why, member.record.name)
+    return RoleWrite(member.grant, str(member.role), holder=member.record.name)
 
 
-def _why_ended(state: ProjectState, member: Member) -> str:
-    if member.obstacle:
-        return member.obstacle.message
-    return "it has expired" if member.role.key in state.expiries.ended else "it is no longer declared"
+def _revocation(state: ProjectState, member: Member) -> RoleWrite:
+    if member.role.key in state.expiries.ended:
+        return _write(member)._replace(why="it has expired", has_expired=True)
+    return _write(member)._replace(why=member.obstacle.message if member.obstacle else "it is no longer declared")
 
 
 def _obstacles(state: ProjectState) -> Iterator[Waiting]:

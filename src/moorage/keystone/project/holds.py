@@ -1,10 +1,10 @@
-"""Every reason for which a KeystoneProject holds back its deletion or a change of roles."""
+"""Every reason for which a KeystoneProject holds back its deletion, a change of roles or its first quota class."""
 
 from typing import Final
 
 from moorage.core import holds
 from moorage.core.digest import json_digest
-from moorage.core.edits import HeldChange
+from moorage.core.edits import FORCE_ROLLOUT, HeldChange
 from moorage.core.listing import join_limited
 from moorage.keystone.backend_settings.causes import REVOKES_ROLES
 from moorage.keystone.connection.reference import NO_CREDENTIAL
@@ -18,6 +18,7 @@ NOT_EMPTY: Final = "ProjectNotEmpty"
 NOT_INSPECTED: Final = "ServiceNotInspected"
 NOT_DISABLED: Final = "ProjectNotDisabled"
 STILL_DECLARED: Final = "RoleStillDeclared"
+CLASS_TAKES_AWAY: Final = "QuotaClassTakesAway"
 ROLE_WITHHELD: Final = "RoleWithheld"
 UNDECLARED_ROLE: Final = "UndeclaredRole"
 _SHOWN: Final = 40
@@ -95,6 +96,19 @@ def role_is_in_no_file(state: ProjectState) -> HeldChange | None:
     return HeldChange(UNDECLARED_ROLE, revision, message)
 
 
+def first_class_takes_away(state: ProjectState) -> HeldChange | None:
+    if not state.class_reductions:
+        return None
+
+    revision = state.classed.revision
+    message = (
+        f"class {state.classed.name!r} would {join_limited(state.class_reductions, 6)}, so nothing changes yet."
+        f" Give the project a class that has as much. To accept this for every project, annotate"
+        f" {state.resource.spec.keystone_ref.label} with {FORCE_ROLLOUT}={revision}"
+    )
+    return HeldChange(CLASS_TAKES_AWAY, revision, message)
+
+
 def project_cannot_be_disabled(state: ProjectState) -> HeldChange | None:
     why = _why_not_closed(state) if state.terminating else ""
     return HeldChange(NOT_DISABLED, _deletion_revision(state), f"{why}. {_IF_FORCED}") if why else None
@@ -118,6 +132,7 @@ ROLE_CHECKS: Final[holds.Checks[ProjectState]] = (
 CHECKS: Final[holds.Checks[ProjectState]] = (
     project_has_data,  # first, because known data can never be forced
     *ROLE_CHECKS,
+    first_class_takes_away,
     # One force covers both of these, so the access is reported before the data that may not exist.
     project_cannot_be_disabled,
     service_cannot_be_inspected,

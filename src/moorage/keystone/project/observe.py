@@ -7,7 +7,7 @@ from typing import Final
 from moorage.core import conditions
 from moorage.core.health import health_of
 from moorage.core.holds import unless_forced
-from moorage.core.meta import JsonObject, Key, is_terminating, status_of
+from moorage.core.meta import JsonObject, Key, annotations_of, is_terminating, status_of
 from moorage.core.outcome import Waiting
 from moorage.core.reconcile_request import is_unacknowledged
 from moorage.keystone.connection.caches import shared_cache
@@ -23,7 +23,7 @@ from moorage.keystone.roles.project_roles import (
     roles_for,
 )
 from moorage.keystone.types.backend import KIND as BACKEND
-from moorage.keystone.types.project import KIND, PROJECT_READY, KeystoneProject
+from moorage.keystone.types.project import KIND, PROJECT_READY, Allowance, KeystoneProject
 from moorage.openstack.identity.errors import IdentityError
 from moorage.runtime.context import ReconcileContext
 
@@ -31,13 +31,15 @@ from .cloud import FRESH_FOR, SHARED_FOR, AllReads, Cloud, cloud_of
 from .decide import attribute_changes, is_recorded, uses_services
 from .decide_deletion import deletes_project
 from .decide_roles import direct_step
-from .holds import backend_declares_removed_role
+from .holds import backend_declares_removed_role, first_class_takes_away
 from .lookup import with_project
 from .members import Standing, tracked_roles
 from .membership.observe import with_membership
 from .ownership import Claimant, claimant_of
 from .retention import is_closed
+from .services.classes import Classed, with_allowance, with_class
 from .services.contents import contents_of
+from .services.decide import reductions
 from .services.observe import read_services
 from .state import BACKEND_NOT_FOUND, ProjectState, RoleReport
 
@@ -45,14 +47,24 @@ SERVICES_CHECKED_EVERY: Final = timedelta(minutes=5)
 """The services have no list of all projects' quotas, so each check costs one request per project and service."""
 
 
-async def observe(ctx: ReconcileContext, key: Key, *, reads_services: bool = True) -> ProjectState | None:
+async def observe(
+    ctx: ReconcileContext, key: Key, *, reads_services: bool = True, skips_services: bool = False
+) -> ProjectState | None:
+    """Without `reads_services`, they wait for a later reconcile. With `skips_services`, they are never read."""
     obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
         for reads in shared_cache(ctx, AllReads).values():
             reads.forget(key)
         return None
 
-    state = ProjectState(KIND.parse(obj), conditions.from_wire(status_of(obj).get("conditions")))
+    declared = KIND.parse(obj)
+    keystone = ctx.cache.get(keystone_type(obj), keystone_key(obj))
+    classed = with_class(declared, keystone) if keystone else Classed(None)
+
+    stored = conditions.from_wire(status_of(obj).get("conditions"))
+    state = ProjectState(
+        with_allowance(declared, classed.allowance), stored, classed=classed, skips_services=skips_services
+    )
     backends = _backends(ctx, state.resource, obj)
     now = ctx.now()
     state = _with_roles(replace(state, expiries=project_expiries(state.resource, now)), obj, backends, now)
@@ -63,7 +75,8 @@ async def observe(ctx: ReconcileContext, key: Key, *, reads_services: bool = Tru
 
     is_new = state.resource.status.observed_generation != state.resource.metadata.generation
     is_edited = is_new or is_unacknowledged(obj)
-    if is_edited:
+    has_new_allowance = is_edited or classed.allowance != (declared.applied.allowance or Allowance())
+    if has_new_allowance:
         cloud.reads.forget(key)
 
     state = replace(state, cloud=cloud, claimant=_claimant(ctx, state.resource, obj, backends))
@@ -72,7 +85,10 @@ async def observe(ctx: ReconcileContext, key: Key, *, reads_services: bool = Tru
         state = await with_project(state, cloud, obj, is_edited=distrusts_list)
         state = await _without_ended_roles(state, cloud)
         state = await with_membership(state, cloud, obj, is_edited=distrusts_list)
-        return await _with_other_services(state, cloud, is_edited=is_edited) if reads_services else state
+        if reads_services and not skips_services:
+            state = await _with_other_services(state, cloud, is_edited=has_new_allowance)
+            state = _with_first_class(state, declared, keystone or {})
+        return state
     except IdentityError as error:
         if cloud.identity.is_rejected:  # the Keystone's status keeps that across a restart
             ctx.enqueue(keystone_type(obj), keystone_key(obj))
@@ -174,7 +190,8 @@ async def _with_other_services(state: ProjectState, cloud: Cloud, *, is_edited: 
     stored = conditions.find(state.stored_conditions, PROJECT_READY)
     has_failed = stored is not None and not stored.is_true and not is_edited
     awaits_write = (bool(attribute_changes(state, project)) and not has_failed) or direct_step(state) is not None
-    if awaits_write or not is_recorded(state) or not uses_services(resource):
+    awaits_record = not (is_recorded(state) or state.is_entering_class)
+    if awaits_write or awaits_record or state.classed.allowance is None or not uses_services(resource):
         return state
 
     ready = conditions.find(state.stored_conditions, "Ready")
@@ -182,6 +199,29 @@ async def _with_other_services(state: ProjectState, cloud: Cloud, *, is_edited: 
     services = await cloud.shared(
         resource.key,
         SERVICES_CHECKED_EVERY if is_settled else FRESH_FOR,
-        lambda: read_services(cloud, resource, project.id, SHARED_FOR if is_settled else FRESH_FOR),
+        lambda: read_services(
+            cloud, resource, project.id, SHARED_FOR if is_settled else FRESH_FOR, state.classed.below_default
+        ),
     )
     return replace(state, services=services)
+
+
+def _with_first_class(state: ProjectState, declared: KeystoneProject, keystone: JsonObject) -> ProjectState:
+    """Find what the project's first class takes away. The force may be on the project or on its Keystone."""
+    services = state.services
+    if not state.is_entering_class or state.found is None or state.terminating:
+        return state
+    if not uses_services(state.resource):
+        return replace(state, class_reductions=())
+    if services is None or services.quota_faults or services.type_faults:
+        return state
+
+    assert state.cloud is not None
+    state.cloud.reads.forget(state.resource.key)  # it lacks the volume types that are not recorded yet
+
+    state = replace(state, class_reductions=tuple(reductions(state.resource, declared, services)))
+    objection = first_class_takes_away(state)
+    is_held = unless_forced(objection, declared.metadata.annotations) and unless_forced(
+        objection, annotations_of(keystone)
+    )
+    return state if is_held else replace(state, class_reductions=())

@@ -12,7 +12,14 @@ from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.keystone.backend_settings.causes import REVOKES_ROLES
 from moorage.keystone.roles.project_roles import OTHER_INSTALLATION, REQUEST_FAILED, UNDECIDED, WAITING_FOR_BACKEND
 from moorage.keystone.types.backend import READY, ROLES_READY
-from moorage.keystone.types.project import PROJECT_READY, QUOTAS_READY, VOLUME_TYPES_READY, Applied, DirectRole
+from moorage.keystone.types.project import (
+    PROJECT_READY,
+    QUOTAS_READY,
+    VOLUME_TYPES_READY,
+    Allowance,
+    Applied,
+    DirectRole,
+)
 from moorage.openstack.identity.names import folded
 from moorage.runtime.clusters.placement import ABANDONED, UNAVAILABLE
 from moorage.runtime.spec import Event, Report
@@ -20,13 +27,15 @@ from moorage.runtime.spec import Event, Report
 from .decide import RECORDING, RuleResult, project_step, service_steps
 from .decide_deletion import DELETING
 from .decide_roles import ASSIGNING, NOT_COMPARED, role_step
-from .holds import NOT_DISABLED, ROLE_WITHHELD, STILL_DECLARED, UNDECLARED_ROLE, held_change
+from .holds import CLASS_TAKES_AWAY, NOT_DISABLED, ROLE_WITHHELD, STILL_DECLARED, UNDECLARED_ROLE, held_change
 from .markers import marker_of
 from .members import members_after
 from .membership.state import NAMED_ROLES, digest_of
+from .services.classes import ABOVE_CLASS, CLASS_REFUSED
 from .services.decide import declared_keys, managed_keys, managed_types
 from .state import BACKEND_NOT_FOUND, PARENT_NOT_FOUND, ProjectState
 
+_OF_ALLOWANCE: Final = ("quotas", "volume_types", "allowance")
 _NO_PROJECT: Final = "ProjectNotReady"
 _OF_SERVICES: Final = (_NO_PROJECT, RECORDING.reason, "IdentityAPIError", "ServiceNotInCatalog", "ServiceUnavailable")
 _PROGRESS: Final = (
@@ -60,7 +69,7 @@ REASONS: Final = {
     ),
     QUOTAS_READY: (
         "QuotasApplied", *_OF_SERVICES, "QuotaKeyUnknown", "QuotaBelowUsage", "QuotaNotApplied",
-        "QuotaLineRemoved",
+        "QuotaLineRemoved", CLASS_REFUSED, ABOVE_CLASS, CLASS_TAKES_AWAY,
     ),
     VOLUME_TYPES_READY: ("VolumeTypesGranted", *_OF_SERVICES, "VolumeTypeNotFound"),
     READY: ("AllReady", "NotAllReady", DELETING, UNAVAILABLE),
@@ -119,8 +128,9 @@ def _conditions(state: ProjectState) -> Iterator[Condition]:
         yield _condition(state, ROLES_READY, roles if project.is_true else blocker or roles, "RolesAssigned", message)
 
     quotas, types = service_steps(state)
-    if managed_keys(resource, state.services):
-        message = f"{len(declared_keys(resource))} limits are applied"
+    if managed_keys(resource, state.services) or state.classed.refusal or state.classed.name:
+        of_class = f", within class {state.classed.name!r}" if state.classed.name else ""
+        message = f"{len(declared_keys(resource))} limits are applied{of_class}"
         yield _condition(state, QUOTAS_READY, blocker or quotas, "QuotasApplied", message)
     if managed_types(resource, state.services):
         message = f"the project can use {len(resource.spec.volume_types or ())} volume types"
@@ -167,7 +177,10 @@ def _status(state: ProjectState) -> JsonObject:
         tags=_managed_tags(state) or None,
         quotas=tuple(sorted(managed_keys(resource, state.services))) or None,
         volume_types=tuple(sorted(managed_types(resource, state.services))) or None,
+        allowance=state.classed.allowance if state.classed.allowance != Allowance() else None,
     )
+    if state.keeps_allowance:
+        applied = applied.model_copy(update={name: getattr(resource.applied, name) for name in _OF_ALLOWANCE})
 
     status: JsonObject = {"applied": applied.to_wire() or None}
     if state.found is not None:

@@ -9,7 +9,7 @@ from moorage.core.outcome import Failed, Stalled, Waiting
 from moorage.keystone.connection.fault import Fault
 from moorage.keystone.roles.expiry import Expiries
 from moorage.keystone.roles.project_members import FileRole, file_roles
-from moorage.keystone.types.project import BackendGroup, DirectRole, KeystoneProject
+from moorage.keystone.types.project import Allowance, BackendGroup, DirectRole, KeystoneProject
 from moorage.openstack.identity.projects import Project
 from moorage.runtime.spec import Event
 
@@ -18,6 +18,7 @@ from .members import MemberRole, Standing, TrackedRole
 from .membership.direct_roles import new_record
 from .membership.state import Membership, WriteRoles
 from .ownership import Claimant, is_adopted
+from .services.classes import Classed
 from .services.state import Contents, Services, SetQuota, SetTypeAccess
 
 if TYPE_CHECKING:
@@ -78,6 +79,9 @@ class ProjectState:
         membership: None unless the roles on the project were read.
         tracked: the roles that the file has given, and that may exist.
         groups: the entries to record. One that has moved to a missing backend keeps its previous form.
+        resource: has the limits and volume types that its class leaves it.
+        class_reductions: what the project's first class would take away, or None while that is unknown.
+        skips_services: the login cannot read them, so that only the class is checked.
         services: None unless they were read, which waits until Keystone has the project as declared.
         contents: None unless the project is ready to be deleted.
         failure: the result of a failed write to Keystone.
@@ -104,6 +108,9 @@ class ProjectState:
     tracked: tuple[TrackedRole, ...] = ()
     revocation_error: str = ""
     groups: tuple[BackendGroup, ...] = ()
+    classed: Classed = field(default_factory=lambda: Classed(Allowance()))
+    class_reductions: tuple[str, ...] | None = None
+    skips_services: bool = False
     services: Services | None = None
     contents: Contents | None = None
     failure: Failed | Waiting | None = None
@@ -145,6 +152,18 @@ class ProjectState:
         declared = self.resource.spec.role_ownership
         is_kept = declared is None and bool(self.resource.applied.owns_roles)
         return (declared == "All" or is_kept) and not self.terminating
+
+    @property
+    def is_entering_class(self) -> bool:
+        """Whether the project may have limits from before its first class, which that must not lower unnoticed."""
+        recorded = self.resource.applied.allowance
+        had_class = recorded is not None and recorded.quota_class is not None
+        return bool(self.classed.name) and not (had_class or self.was_created or self.skips_services)
+
+    @property
+    def keeps_allowance(self) -> bool:
+        """Whether limits and volume types stay as they are, and so does their record."""
+        return self.classed.allowance is None or (self.is_entering_class and self.class_reductions != ())
 
     def roles_with(self, standing: Standing) -> list[TrackedRole]:
         return [item for item in self.tracked if item.standing is standing]

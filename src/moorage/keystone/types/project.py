@@ -168,10 +168,19 @@ class Spec(Model):
         doc="Assigned only reports the roles that no file gives, and All revokes them. When unset, the value in effect"
         " stays, which is Assigned at first.",
     )
-    quotas: Quotas | None = field(None, doc="The project's limits, which apply in every region.")
+    quota_class: str | None = field(
+        None,
+        doc="One of the Keystone's spec.projects.quotaClasses; its default class when unset.",
+        min_length=1,
+        max_length=253,
+    )
+    quotas: Quotas | None = field(
+        None, doc="The project's limits, which apply in every region. With a class, they can only lower it."
+    )
     volume_types: tuple[str, ...] | None = field(
         None,
-        doc="Names of the private volume types that the project may use. It keeps its volumes of a removed type.",
+        doc="Names of the private volume types that the project may use. It keeps its volumes of a removed type."
+        " With a class, they must be among its types, and are all of those when unset.",
         max_items=MAX_VOLUME_TYPES,
         list_type="set",
     )
@@ -212,6 +221,14 @@ class Member(Model):
     roles: dict[str, str] = field(doc="The ID of each role, by its name.")
 
 
+class Allowance(Model):
+    """The limits and volume types that a project's file and its class give it together."""
+
+    quota_class: str | None = field(None, doc="Name of the class.")
+    quotas: Quotas | None = field(None, doc="The limits.")
+    volume_types: tuple[str, ...] | None = field(None, doc="Names of the volume types.", list_type="atomic")
+
+
 class Applied(Model):
     """Settings that may be in effect. Each is recorded before it is written, and dropped once it is undone."""
 
@@ -235,6 +252,7 @@ class Applied(Model):
     tags: tuple[str, ...] | None = field(None, doc="The managed tags.", list_type="atomic")
     quotas: tuple[str, ...] | None = field(None, doc="The managed limits, as SERVICE.KEY.", list_type="atomic")
     volume_types: tuple[str, ...] | None = field(None, doc="The managed volume types.", list_type="atomic")
+    allowance: Allowance | None = field(None, doc="What was last declared. A reader's plan compares with it.")
 
 
 class Status(Model):

@@ -13,11 +13,11 @@ from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.core.yamltext import Unreadable, decode, load_all
 from moorage.process.files import LARGE_FILE, FileTooLarge, read_failure, read_limited
-from moorage.runtime.manifests import gitops
+from moorage.runtime.manifests import gitops, team_files
 from moorage.runtime.manifests.definitions import Manifest as Manifest
 from moorage.runtime.manifests.definitions import Override, combine
 from moorage.runtime.manifests.folders import files_in
-from moorage.runtime.manifests.notes import Hidden, Unread
+from moorage.runtime.manifests.notes import Blocked, Hidden, Unread
 from moorage.runtime.manifests.notes import Note as Note
 
 _RESOURCE_KEY = re.compile(r"\b(apiVersion|kind|metadata)\b", re.IGNORECASE)
@@ -32,7 +32,10 @@ class Input(NamedTuple):
 
 
 def load(paths: Iterable[str], default_namespace: Callable[[], str] | None = None) -> Input:
-    """Read the resources. Hidden files, other files of a GitOps folder, and encrypted documents are left out."""
+    """Read the resources. Hidden files, other files of a GitOps folder, and encrypted documents are left out.
+
+    So is a team's file that breaks a rule. The caller must fail for its `Blocked` note.
+    """
     paths = list(paths)
     notes: list[Note] = []
     manifests, overrides = combine([list(read_path(path, notes)) for path in paths], default_namespace)
@@ -93,8 +96,38 @@ def read_path(path: str, notes: list[Note]) -> Iterator[Manifest]:
         raise InputError(path, "the folder contains no *.yaml, *.yml or *.json", fix)
 
     fragments = gitops.kustomize_fragments(files)
+    found: list[Manifest] = []
+    teams: list[Manifest] = []
     for file in files:
-        yield from _read_file(file, fragments, notes, folder=folder)
+        is_tool_file = file.name in gitops.KUSTOMIZATIONS or (fragments and file.resolve() in fragments)
+        if is_tool_file or not team_files.team_path(str(file), [path]):
+            found += _read_file(file, fragments, notes, folder=folder)
+        else:
+            teams += _read_team_file(file, notes)
+
+    blocked = list(team_files.copies(teams, found))
+    notes += blocked
+    yield from found
+    yield from (item for item in teams if all(item.file != note.file for note in blocked))
+
+
+def documents_in(file: str) -> list[object]:
+    return _documents(text_of(file), file)
+
+
+def _read_team_file(file: Path, notes: list[Note]) -> Iterator[Manifest]:
+    name = str(file)
+    try:
+        documents = documents_in(name)
+        why = team_files.violation(documents)
+    except InputError as error:
+        position = error.what.removeprefix(name).removeprefix(":")
+        why = f"at {position}: {error.why}" if position else error.why
+
+    if why:
+        notes.append(Blocked(name, why))
+    else:
+        yield from _manifests(documents, name, notes)
 
 
 def _read_file(file: Path, fragments: set[Path], notes: list[Note], *, folder: Path | None) -> Iterator[Manifest]:

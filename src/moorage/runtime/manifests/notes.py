@@ -23,3 +23,12 @@ class Hidden(Note):
     """A hidden file, or a hidden folder with YAML or JSON files."""
 
     __slots__ = ()
+
+
+class Blocked(Note):
+    """A team's file that breaks a rule. The command continues without it, and then fails."""
+
+    __slots__ = ()
+
+    def __str__(self) -> str:
+        return f"{self.file}: error: {self.message}"

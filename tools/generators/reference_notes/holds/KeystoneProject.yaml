@@ -42,6 +42,14 @@ user_lost_role:
     An offboarded user, or the next owner of their name, would get the role.
   proceed: >-
     Delete the entry if the user has left. Forcing grants the role once.
+first_class_takes_away:
+  cause: [QuotaClassTakesAway]
+  edit: >-
+    An existing project gets its first [quota class](project-resources.md#quota-classes), which has less than the project.
+  why: >-
+    The team would lose a limit or a volume type that it uses.
+  proceed: >-
+    Give the project a larger class. Forcing applies the class, and the same annotation on the Keystone does so for all projects.
 project_cannot_be_disabled:
   cause: [ProjectNotDisabled]
   edit: >-

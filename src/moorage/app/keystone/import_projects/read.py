@@ -1,19 +1,15 @@
 """Read a cloud's ordinary projects, with the controller's own readers and the credentials of clouds.yaml."""
 
 from collections import defaultdict
-from collections.abc import Sequence
-from dataclasses import dataclass, field, replace
-from datetime import UTC, datetime
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, field
 
 from openstack.config.cloud_region import CloudRegion
 
-from moorage.app.plan.overlay import Overlay
-from moorage.app.plan.store import Store
+from moorage.app.keystone.read_only_cloud import endpoints_of, read_only_cloud
 from moorage.app.state.cloud import Cloud as Reader
 from moorage.app.state.record import read_records
 from moorage.core.errors import InputError
-from moorage.core.secret import SecretText
-from moorage.http.sessions import Sessions
 from moorage.keystone.backend_settings.federation.sidecar import provider_name
 from moorage.keystone.backend_settings.markers import owner_of
 from moorage.keystone.importing.projects import (
@@ -22,18 +18,16 @@ from moorage.keystone.importing.projects import (
     add_quotas,
     add_roles,
     add_volume_types,
+    common_defaults,
     why_not_ordinary,
 )
-from moorage.keystone.project.cloud import SHARED_FOR, Cloud, Reads
-from moorage.keystone.project.controller import CONTROLLER as PROJECT_CONTROLLER
+from moorage.keystone.project.cloud import Cloud
 from moorage.keystone.project.lookup import protected_projects
 from moorage.keystone.project.membership.holders import Holders
 from moorage.keystone.project.services.quotas import APIS
 from moorage.keystone.types.backend import KeystoneIdentityBackend
-from moorage.keystone.types.external import KIND as EXTERNAL
-from moorage.openstack.identity.client import Domain, Identity, IdentityError, Login, Tokens
+from moorage.openstack.identity.client import Domain, Identity, IdentityError
 from moorage.openstack.identity.names import folded
-from moorage.runtime.context import ReconcileContext
 
 from .folder import Folder
 
@@ -49,15 +43,25 @@ class Found:
     skipped: list[str] = field(default_factory=list)
     unread: list[str] = field(default_factory=list)
     operated: set[str] = field(default_factory=set)
+    defaults: dict[str, dict[str, int]] = field(default_factory=dict)
 
 
-async def read_projects(region: CloudRegion, folder: Folder, domain_names: Sequence[str]) -> Found:
-    """Raises IdentityError if Keystone fails. The failure of another service is only recorded."""
+async def read_projects(
+    region: CloudRegion, folder: Folder, domain_names: Sequence[str], always: Collection[str] = ()
+) -> Found:
+    """Raises IdentityError if Keystone fails. The failure of another service is only recorded.
+
+    `always` are the quota keys to declare even where they equal the default.
+    """
     reader = Reader(region)
-    overlay = Overlay(reader)  # it sends no write
-    now = datetime.now(UTC)
-    identity = Identity(overlay, Login(reader.url, "", SecretText("")), Tokens(lambda: now))
+    async with read_only_cloud(reader, allows_cleartext=folder.allows_cleartext) as cloud:
+        found = await _from_keystone(cloud, reader, folder, domain_names)
+        await _add_services(cloud, region, found, always)
+    return found
 
+
+async def _from_keystone(cloud: Cloud, reader: Reader, folder: Folder, domain_names: Sequence[str]) -> Found:
+    identity = cloud.identity
     domains = {item["id"]: item["name"] for item in await identity.pages("/domains", "domains", {})}
     if unknown := set(domain_names) - set(domains.values()):
         raise InputError("--domain", f"Keystone has no domain {min(unknown)!r}", "See `openstack domain list`")
@@ -78,19 +82,8 @@ async def read_projects(region: CloudRegion, folder: Folder, domain_names: Seque
     for draft in found.drafts:
         add_place(draft, projects)
 
-    allows_cleartext = folder.allows_cleartext or reader.url.startswith("http://")
-    credential = {"passwordSecretRef": {"name": "unused"}}
-    spec = {"authURL": reader.url, "allowCleartext": allows_cleartext, "adminCredential": credential}
-    keystone = EXTERNAL.parse({"metadata": {"name": folder.keystone.name}, "spec": spec})
-
-    store = Store((PROJECT_CONTROLLER,), ())
-    async with Sessions(guarded=overlay) as http:
-        ctx = ReconcileContext(store.client, store.cache, http, clock=lambda: now, is_command=True)
-        cloud = Cloud(ctx, identity, Reads(), folder.keystone.namespace, keystone)
-
-        label = f"{folder.kind} {folder.keystone.name}"
-        await add_roles(Holders(cloud, folder.keystone), found.drafts, backends, folder.allowed_roles, label)
-        await _add_services(cloud, region, found)
+    label = f"{folder.kind} {folder.keystone.name}"
+    await add_roles(Holders(cloud, folder.keystone), found.drafts, backends, folder.allowed_roles, label)
     return found
 
 
@@ -122,17 +115,14 @@ async def _select(identity: Identity, folder: Folder, drafts: list[Draft]) -> Fo
     return found
 
 
-async def _add_services(cloud: Cloud, region: CloudRegion, found: Found) -> None:
-    catalog = await cloud.endpoints(SHARED_FOR)
-
+async def _add_services(cloud: Cloud, region: CloudRegion, found: Found, always: Collection[str]) -> None:
     for service, api in APIS.items():
-        endpoints = [item for item in catalog if item.type == api.type]
-        if len(endpoints) == 1 and (override := region.get_endpoint(api.type)):
-            endpoints = [replace(endpoints[0], url=override.rstrip("/"))]
-
+        endpoints = await endpoints_of(service, cloud, region)
         try:
+            if always and endpoints:
+                found.defaults[service] = await common_defaults(cloud, service, endpoints, always)
             for draft in found.drafts:
-                await add_quotas(cloud, draft, service, endpoints)
+                await add_quotas(cloud, draft, service, endpoints, always)
                 if service == "volume":
                     await add_volume_types(cloud, draft, endpoints)
         except IdentityError as error:

@@ -66,6 +66,7 @@ class RoleWrite(NamedTuple):
     description: str
     why: str = ""
     holder: str = ""
+    has_expired: bool = False
 
 
 @dataclass(frozen=True, slots=True)

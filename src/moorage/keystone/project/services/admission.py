@@ -1,4 +1,4 @@
-"""Validate a project's quotas, without connecting to the services."""
+"""Validate the quotas of a project or a class, without connecting to the services."""
 
 import re
 from collections.abc import Iterator
@@ -6,6 +6,7 @@ from typing import Final
 
 from moorage.core.spelling import did_you_mean
 from moorage.keystone.types.project import Quotas, Service
+from moorage.keystone.types.project_policy import ProjectPolicy
 from moorage.schema.fielderror import FieldError, forbidden, invalid
 
 _MAX_LIMIT: Final = 2**31 - 1
@@ -26,10 +27,10 @@ _QUOTA_KEYS: Final[dict[Service, tuple[str, ...]]] = {
 _PER_VOLUME_TYPE: Final = re.compile(r"(gigabytes|snapshots|volumes)_.+")
 
 
-def check_quotas(quotas: Quotas) -> Iterator[FieldError]:
+def check_quotas(quotas: Quotas, prefix: str = "spec.quotas") -> Iterator[FieldError]:
     for service, limits in quotas.by_service.items():
         for key, limit in limits.items():
-            path = f"spec.quotas.{service}[{key}]"
+            path = f"{prefix}.{service}[{key}]"
             if not _is_known_quota(service, key):
                 known = _known_quotas(service)
                 hint = did_you_mean(key, known.split(", "))
@@ -38,6 +39,17 @@ def check_quotas(quotas: Quotas) -> Iterator[FieldError]:
                 )
             elif not -1 <= limit <= _MAX_LIMIT:
                 yield invalid(path, limit, f"must be from 0 to {_MAX_LIMIT}, or -1 for no limit")
+
+
+def check_classes(policy: ProjectPolicy | None) -> Iterator[FieldError]:
+    classes = (policy.quota_classes if policy else None) or {}
+    for name, item in classes.items():
+        yield from check_quotas(item.quotas or Quotas(), f"spec.projects.quotaClasses[{name}].quotas")
+
+    defaults = sum(bool(item.default) for item in classes.values())
+    if classes and defaults != 1:
+        why = f"has {defaults} default classes; write default: true in exactly one, for projects that choose none"
+        yield forbidden("spec.projects.quotaClasses", why)
 
 
 def _is_known_quota(service: Service, key: str) -> bool:

@@ -1,6 +1,5 @@
 """Rules for QuotasReady and VolumeTypesReady. Each setting is applied without waiting for the others."""
 
-import math
 from collections.abc import Iterator
 from typing import Final
 
@@ -8,11 +7,11 @@ from moorage.core.listing import join_limited
 from moorage.core.outcome import Waiting
 from moorage.keystone.types.project import KeystoneProject, Quotas, Service
 
-from .state import Quota, Services, SetQuota, SetTypeAccess
+from .classes import ABOVE_CLASS
+from .state import Quota, Services, SetQuota, SetTypeAccess, size_of
 
 POLL: Final = 30.0
 """Seconds between checks of something that is missing or failing."""
-UNLIMITED: Final = -1
 
 
 def declared_limits(resource: KeystoneProject) -> dict[Service, dict[str, int]]:
@@ -28,26 +27,37 @@ def removed_keys(resource: KeystoneProject, service: Service) -> list[str]:
     return sorted(name.removeprefix(f"{service}.") for name in removed if name.startswith(f"{service}."))
 
 
-def _size(limit: int) -> float:
-    return math.inf if limit == UNLIMITED else limit
-
-
 def _kept(quota: Quota) -> dict[str, int]:
     """Return the limits that stay although their lines are gone, because the default would lift them."""
     limits = {key: limit for key, limit in quota.limits.items() if key in quota.defaults}
-    return {key: limit for key, limit in limits.items() if _size(limit) < _size(quota.defaults[key])}
+    return {key: limit for key, limit in limits.items() if size_of(limit) < size_of(quota.defaults[key])}
 
 
 def _targets(resource: KeystoneProject, quota: Quota) -> dict[str, int]:
     """Return the desired limit of each key that the service knows."""
     desired = {**quota.defaults, **_kept(quota), **declared_limits(resource)[quota.service]}
+    desired |= {key: min(desired[key], ceiling, key=size_of) for key, ceiling in quota.ceilings.items()}
     return {key: limit for key, limit in desired.items() if key in quota.limits}
+
+
+def reductions(resource: KeystoneProject, own: KeystoneProject, services: Services) -> Iterator[str]:
+    """Describe what a class takes away, beyond what the project's `own` lines would."""
+    for quota in services.quotas:
+        written = declared_limits(own)[quota.service]
+        for key, limit in sorted(_targets(resource, quota).items()):
+            is_of_class = key in declared_limits(resource)[quota.service] and written.get(key) != limit
+            if is_of_class and size_of(limit) < size_of(quota.limits[key]):
+                yield f"lower {key} from {quota.limits[key]} to {limit}"
+
+    kept = resource.spec.volume_types or ()
+    lost = {item.name for item in services.types if item.has_access and not item.is_public and item.name not in kept}
+    yield from (f"take away the volume type {name!r}" for name in sorted(lost))
 
 
 def _nearest_possible(quota: Quota, key: str, limit: int) -> int:
     """Cinder refuses a limit below the current use. Any limit up to that use also lets nothing be added."""
     used = quota.used.get(key, 0)
-    return limit if _size(limit) >= used else min(quota.limits[key], used, key=_size)
+    return limit if size_of(limit) >= used else min(quota.limits[key], used, key=size_of)
 
 
 def quota_step(resource: KeystoneProject, services: Services) -> SetQuota | Waiting | None:
@@ -60,9 +70,19 @@ def quota_step(resource: KeystoneProject, services: Services) -> SetQuota | Wait
             return SetQuota(quota, changes)
 
     faults = (fault.obstacle for fault in services.quota_faults)
-    return joined(
-        (*faults, *_unknown_keys(resource, services), *_below_use(resource, services), *_lost_lines(services))
-    )
+    lines = (*_unknown_keys(resource, services), *_above_default(resource, services))
+    return joined((*faults, *lines, *_below_use(resource, services), *_lost_lines(services)))
+
+
+def _above_default(resource: KeystoneProject, services: Services) -> Iterator[Waiting]:
+    for quota in services.quotas:
+        for key, ceiling in sorted(quota.ceilings.items()):
+            if size_of(limit := declared_limits(resource)[quota.service][key]) > size_of(ceiling):
+                why = (
+                    f"spec.quotas.{quota.service}[{key}]: {limit} is above the default of {ceiling}, and the project's"
+                    " class has no such limit. Lower it, or ask the cloud's owner for another class"
+                )
+                yield Waiting(ABOVE_CLASS, why, after=POLL * 10)
 
 
 def _unknown_keys(resource: KeystoneProject, services: Services) -> Iterator[Waiting]:

@@ -1,5 +1,6 @@
 """Read a project's quotas and volume types from every service that has them."""
 
+from collections.abc import Mapping
 from dataclasses import replace
 from datetime import timedelta
 
@@ -10,12 +11,15 @@ from moorage.openstack.identity.catalog import Endpoint, types_with_disabled_reg
 from moorage.openstack.identity.errors import IdentityError
 
 from .decide import POLL, declared_limits, removed_keys
-from .quotas import APIS, read_quota
+from .quotas import APIS, read_defaults, read_quota
 from .state import Quota, ServiceFault, Services, TypeAccess
 from .volume_types import read_types
 
 
-async def read_services(cloud: Cloud, resource: KeystoneProject, project: str, max_age: timedelta) -> Services:
+async def read_services(
+    cloud: Cloud, resource: KeystoneProject, project: str, max_age: timedelta, capped: Mapping[Service, frozenset[str]]
+) -> Services:
+    """`capped` are the keys that must not exceed the cloud's default."""
     disabled = types_with_disabled_region(await cloud.catalog(max_age))
     partly_disabled = frozenset(service for service, api in APIS.items() if api.type in disabled)
 
@@ -29,7 +33,11 @@ async def read_services(cloud: Cloud, resource: KeystoneProject, project: str, m
 
         for endpoint in endpoints:
             try:
-                quotas.append(await read_quota(cloud, service, endpoint, project, removed))
+                quota = await read_quota(cloud, service, endpoint, project, removed)
+                defaults = await read_defaults(cloud, service, endpoint) if capped.get(service) else {}
+                quotas.append(
+                    replace(quota, ceilings={key: defaults[key] for key in defaults if key in capped[service]})
+                )
             except IdentityError as error:
                 faults.append(ServiceFault(service, endpoint, unavailable(endpoint, error)))
 

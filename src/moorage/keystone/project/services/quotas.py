@@ -17,6 +17,7 @@ class _Api(NamedTuple):
 
     Args:
         can_force: whether it sets a limit below the current use on request. Otherwise that use is read too.
+        usage, used: the suffix that adds the current use to each limit, and the name of that member.
     """
 
     type: str
@@ -24,12 +25,16 @@ class _Api(NamedTuple):
     defaults: str
     body: str
     can_force: bool
+    usage: str
+    used: str = "in_use"
 
 
 APIS: Final[dict[Service, _Api]] = {
-    "volume": _Api("block-storage", "/v3/os-quota-sets", "/defaults", "quota_set", can_force=False),
-    "compute": _Api("compute", "/v2.1/os-quota-sets", "/defaults", "quota_set", can_force=True),
-    "network": _Api("network", "/v2.0/quotas", "/default", "quota", can_force=True),
+    "volume": _Api(
+        "block-storage", "/v3/os-quota-sets", "/defaults", "quota_set", can_force=False, usage="?usage=True"
+    ),
+    "compute": _Api("compute", "/v2.1/os-quota-sets", "/defaults", "quota_set", can_force=True, usage="/detail"),
+    "network": _Api("network", "/v2.0/quotas", "/default", "quota", can_force=True, usage="/details", used="used"),
 }
 
 
@@ -52,12 +57,18 @@ async def _read_limits(
     """Return the limits, and the use that they cannot go below."""
     if api.can_force:
         return _limits(await cloud.call(endpoint, "GET", _path(api, project)), api), {}
+    return await read_usage(cloud, api, endpoint, project)
 
-    response = await cloud.call(endpoint, "GET", f"{_path(api, project)}?usage=True")
+
+async def read_usage(
+    cloud: Cloud, api: _Api, endpoint: Endpoint, project: str
+) -> tuple[dict[str, int], dict[str, int]]:
+    """Return the limits, and the current use of each."""
+    response = await cloud.call(endpoint, "GET", _path(api, project) + api.usage)
     details = {key: item for key, item in member(response, api.body).items() if isinstance(item, dict)}
 
     limits = {key: item["limit"] for key, item in details.items()}
-    used = {key: (item.get("in_use") or 0) + max(item.get("reserved") or 0, 0) for key, item in details.items()}
+    used = {key: (item.get(api.used) or 0) + max(item.get("reserved") or 0, 0) for key, item in details.items()}
     return limits, used
 
 

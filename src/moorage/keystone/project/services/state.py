@@ -1,14 +1,21 @@
 """What the services other than Keystone have for a project, and the plans that change it."""
 
+import math
 from collections.abc import Mapping
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, NamedTuple
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from moorage.core.outcome import Waiting
 from moorage.keystone.types.project import Service
 
 if TYPE_CHECKING:
     from moorage.openstack.identity.catalog import Endpoint
+
+UNLIMITED: Final = -1
+
+
+def size_of(limit: int) -> float:
+    return math.inf if limit == UNLIMITED else limit
 
 
 @dataclass(frozen=True, slots=True)
@@ -18,6 +25,7 @@ class Quota:
     Args:
         used: the current use, if the service refuses a limit below it.
         defaults: those of the keys that are no longer declared.
+        ceilings: the defaults of the declared keys that the project's class lacks.
     """
 
     service: Service
@@ -25,6 +33,7 @@ class Quota:
     limits: Mapping[str, int]
     used: Mapping[str, int]
     defaults: Mapping[str, int]
+    ceilings: Mapping[str, int] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)

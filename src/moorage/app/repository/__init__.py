@@ -1,0 +1,1 @@
+"""Start a git repository for a cloud in use, in which teams serve themselves."""
