@@ -81,6 +81,7 @@ def test_import_declares_everyone_and_its_removal_ends_their_access(teams):
         assert ("manifests/project-" in rows, "undeclared" in rows) == (True, False)
 
     teams.remove("lab")
+    teams.remove("research")
     teams.apply()
     assert roles(teams, "ada", "lab") == roles(teams, "ci", "lab") == set()
 
