@@ -76,7 +76,9 @@ class Year:
         secrets.write_text(yaml.safe_dump(merge_patch(secret, {"stringData": {"password": CORP_PASSWORD}})))
 
         options = f"--os-cloud {CLOUD} --state access/cloud.state"
-        teams.show(f"plan access/cloud {options}")
+        first_plan = json.loads(teams.moorage(f"plan access/cloud {options} -o json", status=4))
+        changed = [(change["kind"], *change["fields"]) for change in first_plan["changes"]]
+        assert changed == [("domain", "tags")], "only the domain's marker is missing"
         teams.show(f"apply access/cloud access/secrets.yaml {options} --yes")
 
         self.host = kind(teams.folder / "host", self._readers_file(), teams.cloud.clouds_yaml, secrets)

@@ -237,7 +237,9 @@ UNJUDGED = {
     },
     "ExternalKeystone": {
         "without it, projects give fewer roles; see test_allowed_roles.py": "projects.allowedRoles",
-        "without it, fewer projects are created; see test_hierarchy.py": "projects.allowedParents",
+        "without it, fewer projects are created; see test_hierarchy.py": """
+            projects.allowedParents.name projects.allowedParents.domainName
+        """,
         "without it, no limit is raised; see test_quota_classes.py": "projects.quotaClasses",
         "it only affects Moorage's own connection or login, which fails without it": """
             allowCleartext caBundleSecretRef adminCredential.applicationCredentialSecretRef adminCredential.userName

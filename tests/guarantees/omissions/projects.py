@@ -79,6 +79,11 @@ class CreatedProject(Example):
     async def delete(self):
         await self.teams.delete()
 
+    async def restore(self):
+        await super().restore()
+        if await self.teams.reason() == "RoleWithheld":  # a user may have left while the project had no file
+            await self.teams.force()
+
     async def access(self):
         if not self.project["enabled"]:
             return set()

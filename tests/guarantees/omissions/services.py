@@ -409,7 +409,9 @@ UNJUDGED = {
     "Keystone": {
         **_SHARED,
         "without it, projects give fewer roles; see test_allowed_roles.py": "projects.allowedRoles",
-        "without it, fewer projects are created; see test_hierarchy.py": "projects.allowedParents",
+        "without it, fewer projects are created; see test_hierarchy.py": """
+            projects.allowedParents.name projects.allowedParents.domainName
+        """,
         "without it, no limit is raised; see test_quota_classes.py": "projects.quotaClasses",
         _TUNING: f"""{under("deployment", _PODS)} {under("jobs", _PLACEMENT)} {under("uwsgi", _UWSGI)}
             federation.proxyResources.** database.embedded.storageSize""",

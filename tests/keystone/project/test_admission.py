@@ -46,18 +46,18 @@ BINDING = {"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBin
 @pytest.mark.parametrize(
     ("old", "new", "refused"),
     [
-        pytest.param([OPTICS], {"teams/a.yaml": [manifest(KEYSTONE, groups=[])]}, [], id="edit"),
-        pytest.param([OPTICS], {"teams/a.yaml": [OPTICS, ADOPTER]}, ["KeystoneProject"], id="second project"),
-        pytest.param([OPTICS], {"teams/a.yaml": [ADOPTER]}, ["KeystoneProject"], id="another project"),
-        pytest.param([OPTICS], {"teams/a.yaml": [OPTICS, BINDING]}, ["ClusterRoleBinding"], id="another kind"),
+        pytest.param([OPTICS], {"teams/a.yaml": [manifest(KEYSTONE, groups=[])]}, False, id="edit"),
+        pytest.param([OPTICS], {"teams/a.yaml": [OPTICS, ADOPTER]}, True, id="second project"),
+        pytest.param([OPTICS], {"teams/a.yaml": [ADOPTER]}, True, id="another project"),
+        pytest.param([OPTICS], {"teams/a.yaml": [OPTICS, BINDING]}, True, id="another kind"),
         pytest.param(
             [OPTICS],
             {"teams/a.yaml": [{"apiVersion": "v1", "kind": "List", "items": [OPTICS, BINDING]}]},
-            ["ClusterRoleBinding"],
+            True,
             id="list",
         ),
-        pytest.param([OPTICS], {"teams/a.yaml": [OPTICS], "a.yaml": [ADOPTER]}, [], id="another file"),
-        pytest.param([OPTICS, BINDING], {"teams/a.yaml": [OPTICS, BINDING, ADOPTER]}, [], id="no team's file"),
+        pytest.param([OPTICS], {"teams/a.yaml": [OPTICS], "a.yaml": [ADOPTER]}, False, id="another file"),
+        pytest.param([OPTICS, BINDING], {"teams/a.yaml": [OPTICS, BINDING]}, True, id="earlier violation"),
     ],
 )
 @pytest.mark.parametrize("root", ["new", "./new/", "."])
@@ -70,7 +70,9 @@ def test_teams_file_gains_no_other_resource(tmp_path, monkeypatch, old, new, ref
 
     result = lint_files([root], [str(tmp_path / "old")])
 
-    assert [item.kind for item in result.findings if item.rule == "TeamFile"] == refused
+    assert [item.file.endswith("teams/a.yaml") for item in result.findings if item.rule == "TeamFile"] == [
+        True
+    ] * refused
     assert result.valid() == (not refused)
 
 

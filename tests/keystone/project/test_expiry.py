@@ -240,3 +240,15 @@ def test_time_without_a_zone_is_refused_with_the_line_to_write(written, advice):
 
     assert found.keys() == {"spec.users[0].expiresAt", "spec.groups[0].roleAssignments[0].expiresAt"}
     assert all(advice in message for message in found.values())
+
+
+@pytest.mark.parametrize("role", ["local group", "backend's group"], indirect=True)
+@pytest.mark.parametrize(("line", "reason"), [(None, "ProjectAlreadyExists"), (2, "AllReady")])
+async def test_restored_file_needs_the_line_of_a_role_that_had_an_end(role, line, reason):
+    await role.declare(in_hours(1))
+    await role.declare(None)
+    await role.teams.delete()
+
+    await role.declare(line and in_hours(line))
+
+    assert (await role.teams.reason(), role.exists) == (reason, bool(line))

@@ -40,7 +40,9 @@ def compare(old, new, *, prune=True):
 
 def found(result):
     """The findings, without those that the sample backend always has."""
-    own = (item for item in result.findings if item.kind == "KeystoneProject" or item.path.startswith("spec.groups"))
+    own = (
+        item for item in result.findings if item.kind in ("KeystoneProject", "") or item.path.startswith("spec.groups")
+    )
     return [(item.severity, item.path) for item in own]
 
 
@@ -118,8 +120,8 @@ def paused(annotation=PAUSE, value="true"):
         pytest.param(project(name="optics"), project(), [], id="lost default name"),
         pytest.param(project(name="Lab"), project(name="optics"), [], id="rename"),
         pytest.param(project(), project(name="finance", mode="Adopt"), [("warning", "spec.mode")], id="adoption"),
-        pytest.param(project(), paused(), [("error", "metadata.annotations")], id="pause"),
-        pytest.param(project(), paused(RESTORED), [("error", "metadata.annotations")], id="restored"),
+        pytest.param(project(), paused(), [("error", f"metadata.annotations[{PAUSE}]")], id="pause"),
+        pytest.param(project(), paused(RESTORED), [("error", f"metadata.annotations[{RESTORED}]")], id="restored"),
         pytest.param(project(), paused(value="false"), [], id="no pause"),
         pytest.param(paused(), paused(), [], id="old pause"),
         pytest.param(project(), "", [("error", "")], id="emptied"),

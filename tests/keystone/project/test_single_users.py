@@ -275,7 +275,7 @@ async def test_adoption_keeps_existing_roles_and_holds_new_ones(teams, robot):
     assert teams.user_roles() == set()
 
 
-async def test_kept_project_returns_to_its_users_and_to_no_others(teams, robot):
+async def test_kept_project_returns_to_its_users_once_confirmed_and_to_no_others(teams, robot):
     teams.keystone.user("stranger")
     await teams.apply(users=[user()])
     await teams.delete()
@@ -284,7 +284,10 @@ async def test_kept_project_returns_to_its_users_and_to_no_others(teams, robot):
     assert (await teams.reason(), teams.user_roles()) == ("ProjectAlreadyExists", set())
 
     await teams.apply(users=[user()])
-    assert (await teams.reason(), teams.user_roles(), teams.granted()) == ("AllReady", {ROBOT}, {MEMBER})
+    assert (await teams.reason(), teams.user_roles(), teams.granted()) == ("RoleWithheld", set(), {MEMBER})
+
+    await teams.force()
+    assert (await teams.reason(), teams.user_roles()) == ("AllReady", {ROBOT})
 
 
 @pytest.mark.parametrize(
@@ -302,3 +305,14 @@ async def test_kept_project_returns_to_its_users_and_to_no_others(teams, robot):
 )
 def test_refused_entry(spec, path):
     assert list(errors(project(**spec))) == [path]
+
+
+async def test_undeclared_role_does_not_hide_a_withheld_one(teams, robot):
+    await teams.apply(users=[user()])
+    await teams.delete()
+    await teams.apply(users=[user()])
+    teams.give(teams.keystone.user("stranger"), "admin")
+
+    await teams.env.settle()
+
+    assert (await teams.reason(), "spec.users[0]" in await teams.message()) == ("UndeclaredRole", True)

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from moorage.app.plan.changes import Change, describe
-from moorage.app.plan.overlay import Write, created_id, directory_group_id
+from moorage.app.plan.overlay import Write, assumed_id, created_id
 from moorage.app.state import approval as approval_module
 from moorage.app.state import writing as writing_module
 from moorage.app.state.approval import Approval
@@ -89,7 +89,7 @@ READS = {
 
 @pytest.mark.parametrize(("path", "query", "found", "is_allowed"), READS.values(), ids=READS)
 def test_assumed_group_stands_only_for(path, query, found, is_allowed):
-    approval = Approval([request(*grant(directory_group_id(OPS)))])
+    approval = Approval([request(*grant(assumed_id("/groups", OPS)))])
 
     approval.note_read(path, query, {path[1:]: [{"id": found, "name": "ops"}]})
 
@@ -98,7 +98,7 @@ def test_assumed_group_stands_only_for(path, query, found, is_allowed):
 
 def test_known_id_stays_valid_beside_assumed_ones():
     revoke = ("DELETE", f"/domains/corp/groups/{MAPPED_ID}/roles/admin", {})
-    approval = Approval([request(*revoke), request(*grant(directory_group_id(OPS)))])
+    approval = Approval([request(*revoke), request(*grant(assumed_id("/groups", OPS)))])
 
     for name in ("ops", "OPS"):
         approval.note_read("/groups", OPS | {"name": name}, {"groups": [{"id": MAPPED_ID, "name": "ops"}]})
@@ -209,7 +209,7 @@ async def test_progress_is_saved_before_a_planned_write(apply):
         writing.get("/groups", OPS)
         writing.write(*grant(MAPPED_ID))
 
-    assert await apply.run([request(*DISABLE), request(*grant(directory_group_id(OPS)))], script) == []
+    assert await apply.run([request(*DISABLE), request(*grant(assumed_id("/groups", OPS)))], script) == []
     assert apply.log == [*SENT, "save", "forget reads", (*grant(MAPPED_ID)[:2], None)]
 
 

@@ -49,7 +49,7 @@ class Approval:
         if is_group_lookup(path, query) or (path == "/users" and "domain_id" in query):
             for _, holder in named_objects(response):
                 if is_mapped_id(holder["id"]):
-                    self._note_id(holder["id"], assumed_id({"name": holder["name"], **query}))
+                    self._note_id(holder["id"], assumed_id(path, {"name": holder["name"], **query}))
 
     def unplanned_files(self, planned_from: Resources, cache: Caches) -> list[Change]:
         """List the file changes that the approved plan did not show.

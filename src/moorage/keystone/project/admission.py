@@ -134,7 +134,9 @@ def _check_parent(
 
 
 def _late_refusal(message: str, keystone: JsonObject | None) -> str:
-    return Remark(message) if keystone is None else LateRefusal(message)  # the Keystone may be in another folder
+    if keystone is None:
+        return Remark(f"{message}. That resource is not among these files, and may allow it already")
+    return LateRefusal(message)
 
 
 def _check_class(project: KeystoneProject, old: KeystoneProject | None, keystone: JsonObject | None) -> Iterator[str]:

@@ -133,13 +133,6 @@ def project_exists(state: ProjectState) -> RuleResult:
     return CreateProject(fields | description | parent | {"tags": tags})
 
 
-def return_is_recorded(state: ProjectState) -> RuleResult:
-    """Record the users of a kept project while its tags still show why they have no roles."""
-    marker = marker_of(state.found) if state.found else None
-    is_returning = marker is not None and marker.retention is not None and not state.resource.status.project_id
-    return RECORDING if is_returning and state.resource.spec.users else None
-
-
 def attributes_are_current(state: ProjectState) -> RuleResult:
     assert state.found is not None
     changes = attribute_changes(state, state.found)
@@ -192,7 +185,6 @@ PROJECT_RULES: Final = (
     last_write_worked,
     project_is_ours,
     project_exists,
-    return_is_recorded,
     attributes_are_current,
     name_is_current,
     suspension_is_possible,

@@ -8,7 +8,7 @@ from moorage.core.listing import join_limited
 from moorage.core.outcome import Waiting
 from moorage.keystone.roles.project_roles import REQUEST_FAILED
 
-from .holds import ROLE_CHECKS
+from .holds import ROLE_CHECKS, ROLE_WITHHELD, user_lost_role
 from .members import Standing
 from .membership.direct_roles import Member, entry_of, grant_of
 from .membership.state import Membership, RoleWrite, WriteRoles
@@ -73,6 +73,8 @@ def _obstacles(state: ProjectState) -> Iterator[Waiting]:
 
     if held := first_hold(ROLE_CHECKS, state, state.resource.metadata.annotations):
         yield Waiting(held.cause, held.message, after=POLL)
+        if held.cause != ROLE_WITHHELD and (withheld := user_lost_role(state)):
+            yield Waiting(withheld.cause, f"Then, with a force of its own: {withheld.message}", after=POLL)
 
     yield from (report.obstacle for report in state.roles if report.obstacle)
 

@@ -59,7 +59,7 @@ def user_lost_role(state: ProjectState) -> HeldChange | None:
     confirmations = sorted((digest_of(item.grant), item.record.confirmations or 0) for item in withheld if item.grant)
     lines = join_limited([f"{item.role} in {item.role.path}" for item in withheld], _SHOWN)
     message = (
-        f"Keystone lacks {lines}. It was revoked outside Moorage, or Moorage has no record of this project, so it is"
+        f"Keystone lacks {lines}. It was revoked outside Moorage, or the project is older than this resource, so it is"
         " not granted until you confirm it. If the user has left, delete the entry"
     )
     return HeldChange(ROLE_WITHHELD, f"confirm-{json_digest(confirmations)[:8]}", message)

@@ -7,8 +7,9 @@ from typing import Final, NamedTuple
 from moorage.core.digest import json_digest
 from moorage.core.meta import JsonObject, annotations_of, is_terminating, key_of, text_at
 from moorage.core.reclaim import RECLAIM
+from moorage.core.timestamps import utc_now
 from moorage.keystone.roles.allowed_roles import default_roles_above
-from moorage.keystone.roles.project_members import FileRole, file_roles
+from moorage.keystone.roles.project_members import FileRole, file_roles, project_expiries
 from moorage.keystone.types.project import KeystoneProject
 from moorage.openstack.identity.names import folded
 from moorage.openstack.identity.projects import Project
@@ -25,10 +26,12 @@ class TeamRole(NamedTuple):
     domain: str
     holder: str
     role: str
+    is_dated: bool = False
 
     @property
     def digest(self) -> str:
-        return json_digest([*map(folded, self)])[:TEAM_DIGEST_LENGTH]
+        names = [*map(folded, (self.domain, self.holder, self.role))]
+        return json_digest([*names, "dated"] if self.is_dated else names)[:TEAM_DIGEST_LENGTH]
 
 
 class Claimant(NamedTuple):
@@ -66,8 +69,9 @@ def claimant_of(resource: KeystoneProject, keystone: JsonObject, backends: Seque
     # A deleted backend has had its roles until now, so the team's file still stands for them.
     domains = {member.backend: member.domain for member in resource.applied.members or ()}
     domains |= {key_of(obj).name: text_at(obj, "spec", "domain", "name") for obj in backends}
+    dated = project_expiries(resource, utc_now()).record
     team = frozenset(
-        TeamRole(item.domain or domains.get(item.backend, ""), _team_name(item), item.role)
+        TeamRole(item.domain or domains.get(item.backend, ""), _team_name(item), item.role, item.key in dated)
         for item in file_roles(resource.spec)
     )
     return Claimant(installation, uids, reclaimed_ids([keystone, *backends]), team)
@@ -128,11 +132,12 @@ def _is_own_installation(marker: Marker, claimant: Claimant, *, is_same_name: bo
 
 
 def _is_same_team(marker: Marker, claimant: Claimant) -> bool:
-    """Whether the file has some of the former members, and gives none of them more than it had."""
+    """Whether the file has some of the former members, and gives none of them more, or for ever what had an end."""
 
     def was_held(item: TeamRole) -> bool:
         roles = (item.role, *default_roles_above(item.role))
-        return any(item._replace(role=role).digest in marker.team for role in roles)
+        covering = (item._replace(role=role, is_dated=dated) for role in roles for dated in {False, item.is_dated})
+        return any(other.digest in marker.team for other in covering)
 
     return any(item.domain for item in claimant.team) and all(map(was_held, claimant.team))
 

@@ -13,7 +13,6 @@ from moorage.keystone.types.project import Allowance, BackendGroup, DirectRole, 
 from moorage.openstack.identity.projects import Project
 from moorage.runtime.spec import Event
 
-from .markers import marker_of
 from .members import MemberRole, Standing, TrackedRole
 from .membership.direct_roles import new_record
 from .membership.state import Membership, WriteRoles
@@ -140,10 +139,6 @@ class ProjectState:
         applied = self.resource.applied
         if self.resource.status.project_id or self.found is None or self.was_created or applied.is_new:
             return applied.direct_roles or ()
-
-        marker = marker_of(self.found)
-        if marker and marker.retention:  # the removal of its file has revoked all roles
-            return ()
         return tuple(new_record(item, is_withheld=True) for item in self.direct_entries if item.kind == "user")
 
     @property

@@ -12,7 +12,7 @@ from typing import Final
 
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.meta import JsonObject, Key, text_at, value_at
-from moorage.core.pause import PAUSE, RESTORED
+from moorage.core.pause import PAUSE, RESTORED, is_paused
 from moorage.core.reclaim import RECLAIM
 
 from .definitions import Manifest
@@ -56,8 +56,11 @@ def _is_project(obj: JsonObject) -> bool:
 
 def owners_annotations(obj: JsonObject) -> Iterator[str]:
     annotations = value_at(obj, "metadata", "annotations")
+    if not isinstance(annotations, dict):
+        return
+
     for name in _OF_OWNER:
-        if isinstance(annotations, dict) and name in annotations:
+        if name in annotations and (name != PAUSE or is_paused(obj)):
             yield f"metadata.annotations[{name}]: only the cloud's owner can pause, force or reclaim; remove it"
 
 

@@ -51,6 +51,8 @@ OWNERSHIP = {("MappingsReady", reason) for reason in ("RoleProtected", "RoleReta
 """Covered by tests/keystone/backend/reconcile/test_role_ownership.py."""
 DIRECTORY_ROLES = {("RolesReady", reason) for reason in REASONS["RolesReady"]}
 """Covered in tests/keystone/backend/reconcile/test_directory_roles.py."""
+EXPIRY = {("Ready", "RoleOverdue")}
+"""Covered in tests/keystone/project/test_expiry.py."""
 
 
 @pytest.mark.parametrize("folder", CASES)
@@ -91,7 +93,7 @@ def test_every_reason_is_declared_and_covered_by_a_case() -> None:
     probe_only |= {"ListTruncated", "PageSizeRefused"}
     runtime_only = {"TargetClusterUnavailable"}  # set before decide runs; see tests/keystone/test_target_cluster.py
     unshown = {pair for pair in declared - reported if pair[1] not in probe_only | runtime_only}
-    assert unshown == EXTERNAL_ONLY | ADOPTION_ONLY | SCHEMA_SWITCH | DIRECTORY_ROLES | OWNERSHIP | DEPLOYED
+    assert unshown == EXTERNAL_ONLY | ADOPTION_ONLY | SCHEMA_SWITCH | DIRECTORY_ROLES | OWNERSHIP | DEPLOYED | EXPIRY
     events = {event.reason for _, item in _reports() for event in item.events}  # type: ignore[attr-defined]
     assert events <= set(EVENTS)
 

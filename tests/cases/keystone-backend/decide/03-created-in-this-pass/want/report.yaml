@@ -13,5 +13,7 @@ conditions:
   message: 'ConfigProjected: WaitingForProjection: keystone.corp.conf is not mounted yet'
 status:
   domainID: 6b1f0f5c3f0a4a559d0e2f9c1f6f7a11
+  expiries: null
+  nextExpiry: null
 events:
 - 'Normal DomainCreated: created domain ''corp'''

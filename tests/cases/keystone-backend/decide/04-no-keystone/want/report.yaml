@@ -11,5 +11,7 @@ conditions:
   status: 'False'
   reason: NotAllReady
   message: 'DomainReady: KeystoneNotFound: Keystone keystone does not exist in this namespace'
-status: {}
+status:
+  expiries: null
+  nextExpiry: null
 events: []

@@ -11,5 +11,7 @@ conditions:
   status: 'False'
   reason: NotAllReady
   message: 'DomainReady: WaitingForKeystoneAPI: the API of Keystone keystone is not up: no answer from the API'
-status: {}
+status:
+  expiries: null
+  nextExpiry: null
 events: []

@@ -25,5 +25,7 @@ status:
           treeDN: ou=people,dc=corp,dc=example,dc=org
         readOnly: true
     idSources: []
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning WaitingForKeystoneAPI: Keystone keystone is being deleted'

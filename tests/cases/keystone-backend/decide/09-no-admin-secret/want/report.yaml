@@ -11,5 +11,7 @@ conditions:
   status: 'False'
   reason: NotAllReady
   message: 'DomainReady: AdminSecretUnavailable: admin Secret keystone-admin does not exist'
-status: {}
+status:
+  expiries: null
+  nextExpiry: null
 events: []

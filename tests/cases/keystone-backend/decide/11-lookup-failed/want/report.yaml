@@ -11,6 +11,8 @@ conditions:
   status: 'False'
   reason: NotAllReady
   message: 'DomainReady: IdentityAPIError: GET /domains: Keystone did not answer in time'
-status: {}
+status:
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning IdentityAPIError: GET /domains: Keystone did not answer in time'

@@ -35,5 +35,7 @@ status:
       grants:
       - role: member
         roleID: role-member
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning NoMappingRules: spec.mappings is empty, so the identity provider is disabled; declare at least one rule'

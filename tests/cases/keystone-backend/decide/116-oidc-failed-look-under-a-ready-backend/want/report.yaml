@@ -71,5 +71,7 @@ status:
           domain: true
     idSources:
     - '{HTTP_OIDC_PREFERRED_USERNAME}'
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning IdentityAPIError: GET /domains/x: Keystone answered 500'

@@ -71,5 +71,7 @@ status:
           domain: true
     idSources:
     - '{HTTP_OIDC_PREFERRED_USERNAME}'
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning WaitingForKeystoneAPI: the API of Keystone keystone is not up'

@@ -79,5 +79,7 @@ status:
           domain: true
     idSources:
     - '{HTTP_OIDC_PREFERRED_USERNAME}'
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning IdentityAPIError: PATCH /OS-FEDERATION/identity_providers/acme: Keystone answered 500'

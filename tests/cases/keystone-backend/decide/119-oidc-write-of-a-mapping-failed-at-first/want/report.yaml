@@ -34,5 +34,7 @@ status:
       grants:
       - role: member
         roleID: role-member
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning IdentityAPIError: PUT /OS-FEDERATION/mappings/acme-mapping: Keystone answered 500'

@@ -82,5 +82,7 @@ status:
             name: nowhere
     idSources:
     - '{HTTP_OIDC_PREFERRED_USERNAME}'
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning RoleOrProjectNotFound: role ''pilot'', project ''nowhere'' of domain ''corp'' not found. Correct the name, or create it'

@@ -32,5 +32,7 @@ status:
     - name: eng
       id: group-eng
       grants: []
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning RoleOrProjectNotFound: role ''pilot'' not found. Correct the name, or create it'

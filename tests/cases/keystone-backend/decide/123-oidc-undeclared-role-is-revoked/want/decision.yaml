@@ -1,9 +1,10 @@
 RevokeRoles:
   grants:
-  - - group: group-eng
+  - - holder: group-eng
       role: role-member
       scope:
         kind: domain
         id: 6b1f0f5c3f0a4a559d0e2f9c1f6f7a11
         inherited: false
+      kind: group
     - role 'member' of group 'eng' on the domain

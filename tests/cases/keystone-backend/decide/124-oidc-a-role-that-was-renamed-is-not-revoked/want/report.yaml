@@ -79,6 +79,8 @@ status:
           domain: true
     idSources:
     - '{HTTP_OIDC_PREFERRED_USERNAME}'
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning RoleOrProjectNotFound: role ''pilot'' not found. Correct the name, or create it. Any earlier access remains until you correct or remove its entry:
   role ''pilot'' of group ''eng'' on the domain'

@@ -77,5 +77,7 @@ status:
           domain: true
     idSources:
     - '{HTTP_OIDC_PREFERRED_USERNAME}'
+  expiries: null
+  nextExpiry: null
 events:
 - 'Normal FederationGroupReleased: group ''ops'' is no longer declared; it stays in Keystone, without role assignments of this backend'

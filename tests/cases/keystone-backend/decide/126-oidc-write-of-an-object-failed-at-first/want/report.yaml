@@ -35,5 +35,7 @@ status:
       grants:
       - role: member
         roleID: role-member
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning IdentityAPIError: PATCH /OS-FEDERATION/identity_providers/acme: Keystone answered 500'

@@ -77,5 +77,7 @@ status:
           domain: true
     idSources:
     - '{HTTP_OIDC_PREFERRED_USERNAME}'
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning RefusedByKeystone: PATCH /OS-FEDERATION/mappings/acme-mapping: Keystone answered 400: Additional properties are not allowed'

@@ -34,5 +34,7 @@ status:
       grants:
       - role: member
         roleID: role-member
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning RefusedByKeystone: identity provider: Invalid input for field description'

@@ -11,6 +11,8 @@ conditions:
   status: 'False'
   reason: NotAllReady
   message: 'DomainReady: IdentityAPIError: POST /domains: Keystone answered 500'
-status: {}
+status:
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning IdentityAPIError: POST /domains: Keystone answered 500'

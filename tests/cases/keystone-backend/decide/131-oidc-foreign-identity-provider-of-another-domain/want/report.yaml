@@ -27,6 +27,8 @@ status:
   serviceProvider: null
   samlSPMetadataSecretName: null
   applied: null
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning ForeignFederationObject: identity provider acme exists in domain theirs, and Keystone cannot move it: set another identityProviderName, or delete
   it if nobody uses it, which also deletes its users'

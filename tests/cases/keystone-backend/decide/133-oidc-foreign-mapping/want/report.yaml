@@ -25,5 +25,7 @@ status:
   serviceProvider: null
   samlSPMetadataSecretName: null
   applied: null
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning ForeignFederationObject: mapping acme-mapping was not created by this backend; to take it over, annotate this backend with moorage.internal/adopt-federation-objects="true"'

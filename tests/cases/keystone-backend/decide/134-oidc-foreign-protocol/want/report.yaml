@@ -32,6 +32,8 @@ status:
       otherProtocols:
       - openid
     groups: []
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning ForeignFederationObject: protocol openid of identity provider acme was not created by this backend; to take it over, annotate this backend with
   moorage.internal/adopt-federation-objects="true"'

@@ -37,4 +37,6 @@ status:
       - role: member
         roleID: role-member
         adopted: true
+  expiries: null
+  nextExpiry: null
 events: []

@@ -36,6 +36,8 @@ status:
       grants:
       - role: member
         roleID: role-member
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning RemoteIDTaken: remote id https://idp.example.org/realms/corp is registered with identity provider theirs, and must be unique: remove it there,
   or attach to another issuer'

@@ -13,7 +13,9 @@ conditions:
   reason: NotAllReady
   message: 'DomainReady: DomainAlreadyExists: domain ''corp'' (id 4ae7b0) was not created by this backend; delete this backend, and create it again with
     mode Adopt. If an earlier backend created the domain, annotate this one with moorage.internal/reclaim-from=4ae7b0'
-status: {}
+status:
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning DomainAlreadyExists: domain ''corp'' (id 4ae7b0) was not created by this backend; delete this backend, and create it again with mode Adopt. If
   an earlier backend created the domain, annotate this one with moorage.internal/reclaim-from=4ae7b0'

@@ -38,4 +38,6 @@ status:
       grants:
       - role: member
         roleID: role-member
+  expiries: null
+  nextExpiry: null
 events: []

@@ -24,5 +24,7 @@ status:
           treeDN: ou=people,dc=corp,dc=example,dc=org
         readOnly: true
     idSources: []
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning DomainAlreadyExists: domain ''corp'' (id 4ae7b0) was not created by this backend; rename it'

@@ -35,4 +35,6 @@ status:
       grants:
       - role: member
         roleID: role-member
+  expiries: null
+  nextExpiry: null
 events: []

@@ -80,5 +80,7 @@ status:
           domain: true
     idSources:
     - '{HTTP_OIDC_PREFERRED_USERNAME}'
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning MappingCaution: spec.mappings[0].local[0]: a group of LDAP backend dir'

@@ -23,4 +23,6 @@ status:
   metadata: null
   serviceProvider: null
   samlSPMetadataSecretName: keystone-saml-sp-metadata
+  expiries: null
+  nextExpiry: null
 events: []

@@ -11,5 +11,7 @@ conditions:
   status: 'False'
   reason: NotAllReady
   message: 'DomainReady: DomainNotFound: no domain ''corp'' exists; create it, or use mode Manage in a new backend'
-status: {}
+status:
+  expiries: null
+  nextExpiry: null
 events: []

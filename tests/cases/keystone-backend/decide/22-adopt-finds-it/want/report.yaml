@@ -13,5 +13,7 @@ conditions:
   message: 'ConfigProjected: WaitingForProjection: keystone.corp.conf is not mounted yet'
 status:
   domainID: 4ae7b0
+  expiries: null
+  nextExpiry: null
 events:
 - 'Normal DomainAdopted: attached to domain ''corp'' (id 4ae7b0)'

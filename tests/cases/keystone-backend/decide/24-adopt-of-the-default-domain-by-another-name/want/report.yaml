@@ -11,6 +11,8 @@ conditions:
   status: 'False'
   reason: NotAllReady
   message: 'DomainReady: DefaultDomainRefused: the domain with id default hosts the service users; choose another domain'
-status: {}
+status:
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning DefaultDomainRefused: the domain with id default hosts the service users; choose another domain'

@@ -11,5 +11,7 @@ conditions:
   status: 'False'
   reason: NotAllReady
   message: 'ConfigProjected: WaitingForProjection: the Keystone Deployment mounts an older keystone.corp.conf'
-status: {}
+status:
+  expiries: null
+  nextExpiry: null
 events: []

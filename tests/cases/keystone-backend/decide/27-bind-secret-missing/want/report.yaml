@@ -11,6 +11,8 @@ conditions:
   status: 'False'
   reason: NotAllReady
   message: 'ConfigProjected: WaitingForProjection: bind Secret corp-ldap-bind does not exist'
-status: {}
+status:
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning IdentityBackendSkipped: bind Secret corp-ldap-bind does not exist'

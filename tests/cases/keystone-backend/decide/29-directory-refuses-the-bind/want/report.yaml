@@ -27,5 +27,7 @@ status:
           treeDN: ou=people,dc=corp,dc=example,dc=org
         readOnly: true
     idSources: []
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning DirectoryProbeFailed: BindFailed: ldap://x: invalidCredentials'

@@ -26,4 +26,6 @@ status:
           treeDN: ou=people,dc=corp,dc=example,dc=org
         readOnly: true
     idSources: []
+  expiries: null
+  nextExpiry: null
 events: []

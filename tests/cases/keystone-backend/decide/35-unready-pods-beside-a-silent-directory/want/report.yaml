@@ -28,5 +28,7 @@ status:
           treeDN: ou=people,dc=corp,dc=example,dc=org
         readOnly: true
     idSources: []
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning DirectoryProbeFailed: AddressUnreachable: no answer'

@@ -15,7 +15,9 @@ conditions:
   status: 'False'
   reason: NameAttributeMissing
   message: 'ldap://x: the users have no readable attribute displayName'
-status: {}
+status:
+  expiries: null
+  nextExpiry: null
 events:
 - 'Warning ChangeHeldBack: ldap://x: the users have no readable attribute displayName. Keystone keeps the previous configuration'
 - 'Warning DirectoryProbeFailed: NameAttributeMissing: ldap://x: the users have no readable attribute displayName'
