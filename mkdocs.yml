@@ -43,6 +43,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - guides/teams.md
   - supported.md
   - Existing clouds:
+      - guides/repository.md
       - guides/existing-cloud.md
       - guides/kolla-ansible.md
       - guides/audit.md
@@ -172,6 +173,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/audit.md
           - reference/plan.md
           - reference/state.md
+          - reference/repository.md
           - reference/review.md
           - reference/offboard.md
           - reference/export.md

@@ -61,9 +61,6 @@ def test_audit_adoption_export_and_operator(reader, tmp_path):
         reader.run(f"mkdir deploy && echo 'keystone_auth_methods: {methods}' > deploy/user_variables.yml")
         reader.do("docs/guides/export.md", "2. Export", "3. Resolve conflicts")
 
-        reader.run("git init -q . && git config user.name CI && git config user.email ci@example.org")
-        reader.do(AUTOMATION, "Run it in CI")
-
         [acme] = [item for item in read_state(reader.home / "cloud.state").backends if item["spec"]["type"] == "OIDC"]
         reader.addresses |= {
             "10.20.0.0/16": "127.0.0.1/32",
