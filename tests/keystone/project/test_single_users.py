@@ -311,7 +311,7 @@ async def test_undeclared_role_does_not_hide_a_withheld_one(teams, robot):
     await teams.apply(users=[user()])
     await teams.delete()
     await teams.apply(users=[user()])
-    teams.give(teams.keystone.user("stranger"), "admin")
+    teams.give(teams.keystone.user("stranger"), "member")
 
     await teams.env.settle()
 
