@@ -135,6 +135,25 @@ class Year:
         )
         assert not any(line.startswith("/") for line in plan.splitlines())
 
+    def mistype_a_user(self):
+        clone = self.host.clone()
+        edit(clone, "teams/team-1.yaml", users=[user("u1", domain="corp"), user("u1-typo", domain="corp")])
+        _, plan = self.request(clone, passes=False)
+        assert ("spec.users[0]" in plan, "UserNotFound: spec.users[1]" in plan) == (False, True)
+
+    def recover_an_unsaved_state(self):
+        clone = self.host.clone()
+        edit(clone, "teams/team-1.yaml", users=[user("u1", domain="corp")])
+        self.host.merge(self.host.open_request(clone))
+
+        job = self.host.clone()  # it applies, and pushes nothing
+        self.teams.show(f"apply {job}/cloud {self.host.secrets} --os-cloud {CLOUD} --state {job}/cloud.state --yes")
+        assert not self.host.run("merge").passed
+
+        edit(job, "teams/team-1.yaml", users=[])
+        self.merge(self.request(job)[0])
+        assert self.roles("u1", "team-1") == set()
+
     def close_a_team(self):
         clone = self.host.clone()
         (clone / "cloud/teams/team-0.yaml").unlink()
@@ -257,6 +276,8 @@ def test_jobs_of_github_on_the_oldest_release(tmp_path):
         year.merge_two_at_once()
         year.hire_a_contractor(seconds=30)
         year.give_admin_at_night()
+        year.mistype_a_user()
+        year.recover_an_unsaved_state()
         year.close_a_team()
 
 

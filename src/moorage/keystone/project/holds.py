@@ -90,8 +90,8 @@ def role_is_in_no_file(state: ProjectState) -> HeldChange | None:
 
     revision = f"accept-{json_digest(sorted(digest_of(item.grant) for item in drift))[:8]}"
     message = (
-        f"no file gives {join_limited(drift, _SHOWN)} on {state.label}. Declare each, or revoke it, as with"
-        f" `{drift[0].grant.removal_command}`. A force accepts them, and they stay"
+        f"no file gives {join_limited(drift, _SHOWN)} on {state.label}. Revoke each, as with"
+        f" `{drift[0].grant.removal_command}`, or declare it if a file may. A force accepts them, and they stay"
     )
     return HeldChange(UNDECLARED_ROLE, revision, message)
 

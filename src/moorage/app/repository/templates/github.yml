@@ -50,7 +50,7 @@ jobs:
           git config core.symlinks false  # a link could lead to a credential
           git worktree add --detach request
           git -C request merge --no-edit refs/request
-          moorage plan request/cloud --old cloud --state cloud.state --prune -o markdown >> "$GITHUB_STEP_SUMMARY" || [ $? = 4 ]
+          moorage plan request/cloud --old cloud --state request/cloud.state --prune -o markdown >> "$GITHUB_STEP_SUMMARY" || [ $? = 4 ]
 
   merge:
     if: github.event_name == 'push'
@@ -77,6 +77,11 @@ jobs:
           git diff --cached --quiet || git commit --message "Save the state [skip ci]"
           save() { git pull --rebase origin main && git push origin HEAD:main; }
           save || save || save  # another request may be merged at the same moment
+      - &keep
+        name: Keep the state, in case it was not saved
+        if: failure()
+        uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+        with: {name: state, path: cloud.state}
 
   schedule:
     if: github.event_name == 'schedule'
@@ -91,5 +96,6 @@ jobs:
         run: moorage plan cloud secrets.yaml --state cloud.state --prune --allow-expired || touch drift
       - *apply
       - *save
+      - *keep
       - name: Fail if there was drift
         run: test ! -e drift

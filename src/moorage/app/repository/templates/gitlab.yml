@@ -30,7 +30,7 @@ request:
     - git config core.symlinks false  # a link could lead to a credential
     - git worktree add --detach request
     - git -C request merge --no-edit refs/request
-    - moorage plan request/cloud --old cloud --state cloud.state --prune -o markdown > plan.md || [ $? = 4 ]
+    - moorage plan request/cloud --old cloud --state request/cloud.state --prune -o markdown > plan.md || [ $? = 4 ]
   after_script:
     - post() { echo "PRIVATE-TOKEN:$GITLAB_TOKEN" | curl --silent --show-error --fail --header @- "$CI_API_V4_URL/projects/$CI_PROJECT_ID/$1" "${@:2}"; }
     - post "statuses/$(git rev-parse refs/request)" --data "name=plan&state=$CI_JOB_STATUS" --data-urlencode "target_url=$CI_JOB_URL"
