@@ -1,14 +1,12 @@
 """Single users, local groups, end dates, drift and trees on real clouds. Only logins judge."""
 
 import json
-import os
-import subprocess
-import sys
 from datetime import timedelta
 from itertools import pairwise
 
 import pytest
 import yaml
+from tests.docs.newcomer import Newcomer
 from tests.e2e.teams.site import OTHER_GROUP, Site, entry, manifest, site
 from tests.keystone.project.harness import local_group, user
 from tests.real.cloud_in_use import cloud_in_use
@@ -120,9 +118,8 @@ def test_hand_made_admin_fails_the_plan_and_all_revokes_it(teams):
     reason, message = teams.obstacles()["web"]
     assert (reason, "'intruder'" in message) == ("UndeclaredRole", True)
 
-    environment = teams.variables | {"OS_CLOUD": CLOUD, "PATH": os.environ["PATH"]}
-    subprocess.run(
-        [sys.executable, "-m", "openstackclient.shell", *message.split("`")[1].split()[1:]], env=environment, check=True
+    Newcomer(teams.folder).run(
+        f"OS_CLIENT_CONFIG_FILE={teams.cloud.clouds_yaml} OS_CLOUD={CLOUD} {message.split('`')[1]}"
     )
     assert roles(teams, "intruder", "web") == set()
 
