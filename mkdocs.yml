@@ -44,6 +44,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
   - supported.md
   - Existing clouds:
       - guides/repository.md
+      - guides/access-review.md
       - guides/existing-cloud.md
       - guides/kolla-ansible.md
       - guides/audit.md

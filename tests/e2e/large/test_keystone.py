@@ -66,7 +66,8 @@ def test_review_lists_every_role_within_its_memory(site, large):
         for kind, _, actor, role, project in truth.assignments
         for user in ([actor] if kind == "user" else truth.teams.get(actor, ()))
     }
-    rows = (row for row in report["rows"] if not row["impliedBy"] and row["person"]["name"] != "admin")
+    of_users = (row for row in report["rows"] if row["person"]["kind"] != "group")
+    rows = (row for row in of_users if not row["impliedBy"] and row["person"]["name"] != "admin")
     assert {(row["person"]["name"], row["role"]["name"], row["scope"]["name"]) for row in rows} == expected
     assert [gap["id"] for gap in report["notSeen"]] == ["unsupported"]
     assert run.rss < 300

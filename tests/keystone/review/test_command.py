@@ -1,10 +1,13 @@
 """What a review says when it cannot see everything. test_real_keystone.py compares it with real logins."""
 
 import json
+import re
 
 import pytest
 from tests.fakes.keystone.permissive import error, serving
+from tests.keystone.project.harness import project
 from tests.keystone.review.harness import named, report, run
+from tests.real.git_host import git
 
 pytestmark = pytest.mark.slow
 
@@ -66,7 +69,7 @@ def test_group_that_keystone_fails_to_list_shows_the_members_who_have_logged_in(
 
     result = report(tmp_path, fake.environment, status=3)
 
-    assert named(result["rows"]) == {("zoe", "member", "web", "group")}
+    assert named(result["rows"]) == {("zoe", "member", "web", "group"), ("group-0", "member", "web", "group")}
     assert [gap["id"] for gap in result["notSeen"]] == ["truncated"]
 
 
@@ -131,3 +134,64 @@ def test_narrowed_review_follows_a_rename(fake, tmp_path):
     result = report(tmp_path, fake.environment, "--project", "shop", "--old", "old.json")
 
     assert (result["gained"], result["lost"], len(result["rows"])) == ([], [], len(GROUPS))
+
+
+@pytest.mark.parametrize("edit", ["url", "roles"])
+def test_report_of_another_cloud_is_refused(fake, tmp_path, edit):
+    old = json.dumps(report(tmp_path, fake.environment))
+    other = old.replace("/v3", "/other/v3") if edit == "url" else old.replace("member-id", "other-id")
+    (tmp_path / "old.json").write_text(other)
+
+    done = run(tmp_path, fake.environment, "--old", "old.json")
+
+    assert (done.returncode, done.stdout) == (2, "")
+
+
+def test_narrowed_review_shows_that_its_user_was_deleted(fake, tmp_path):
+    fake.objects["/users/bob"] = BOB
+    (tmp_path / "old.json").write_text(json.dumps(report(tmp_path, fake.environment, "--user", "bob")))
+    fake.assignments.clear()
+    fake.intercept = {"GET /users/bob": error(404)}.get
+
+    result = report(tmp_path, fake.environment, "--user", "bob", "--old", "old.json")
+
+    assert named(result["lost"]) == {("bob", "member", "web", "group")}
+
+
+@pytest.mark.parametrize("output", ["text", "json", "csv", "html"])
+def test_each_format_says_what_it_covers(fake, tmp_path, output):
+    (tmp_path / "team.yaml").write_text(json.dumps(project()))
+    for command in ("init", "add team.yaml", "commit --message Team"):
+        git(tmp_path, *command.split())
+    login = report(tmp_path, fake.environment)["login"]
+
+    text = run(tmp_path, fake.environment, "--project", "web", "-f", "team.yaml", "-o", output).stdout
+
+    expected = ("/v3", login, "project web@Default", git(tmp_path, "rev-parse", "HEAD").strip())
+    assert [part for part in expected if part not in text] == []
+    assert re.search(r"T\d\d:\d\d:\d\dZ", text)
+
+    (tmp_path / "team.yaml").write_text(json.dumps(project(description="edited")))
+    assert "uncommitted" in report(tmp_path, fake.environment, "-f", "team.yaml")["commit"]
+
+
+@pytest.mark.parametrize(
+    ("local", "remote", "is_mapped"),
+    [
+        ({"group": {"id": "ops-id"}}, {}, True),
+        ({"group": {"name": "OPS", "domain": {"name": "Default"}}}, {}, True),
+        ({"group": {"name": "ops", "domain": {"name": "other"}}}, {}, False),
+        ({"groups": "{0}", "domain": {"id": "default"}}, {}, True),
+        ({"groups": "{0}", "domain": {"id": "default"}}, {"whitelist": ["staff"]}, False),
+        ({"groups": "sso-{0}", "domain": {"id": "default"}}, {}, False),
+        ({"group_ids": "one;ops-id"}, {}, True),
+    ],
+)
+def test_mapped_group_is_a_row_before_anyone_logs_in(fake, tmp_path, local, remote, is_mapped):
+    fake.add_provider("acme", {"local": [local], "remote": [{"type": "groups"} | remote]})
+    fake.objects["/groups/ops-id"] = {"id": "ops-id", "name": "ops", "domain_id": "default"}
+    fake.assignments[:] = [fake.assignments[0] | {"group": {"id": "ops-id"}}]
+
+    rows = named(report(tmp_path, fake.environment)["rows"])
+
+    assert rows == ({("ops", "member", "web", "mapped-group")} if is_mapped else set())

@@ -2,20 +2,25 @@
 
 import json
 import random
+import re
 from collections import defaultdict
 from itertools import product
 
 import pytest
 import yaml
+from tests.docs.commands import blocks, missing_lines
+from tests.docs.newcomer import Newcomer
 from tests.keystone.audit import running as audit
 from tests.keystone.offboarding import running as offboarding
 from tests.keystone.project.harness import entry, manifest
+from tests.keystone.project.harness import user as user_entry
 from tests.keystone.review.harness import named, report
 from tests.real.cloud_in_use import GROUP, cloud_in_use
 from tests.real.existing_cloud import CLOUD
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
+GUIDE = "docs/guides/access-review.md"
 PASSWORD = "Long-enough-1"
 EC2_SECRET = "ec2-secret-xyzzy"
 ASSIGNED = ("direct", "group", "mapped-group")
@@ -172,3 +177,44 @@ def test_each_kind_of_user_is_found_by_name(site):
     names = {"u0": "u0", "alice@example.org": "alice", "alice@example.org@acme": "alice"}
     for name, user in (names | {site.users["auditor"]: "auditor"}).items():
         assert {row["person"]["id"] for row in site.review("--user", name)["rows"]} == {site.users[user]}
+
+
+def test_mapped_group_of_administrators_is_a_row_without_a_member(site):
+    (domain,) = site.cloud.admin("GET", "/domains?name=acme")["domains"]
+    (mapping,) = site.cloud.admin("GET", "/OS-FEDERATION/mappings")["mappings"]
+    group = site.create("group", name="cloud-operators", domain_id=domain["id"])
+    rule = {"local": [{"group": {"id": group}}], "remote": [{"type": "HTTP_OIDC_GROUPS", "any_one_of": ["operators"]}]}
+    rules = {"mapping": {"rules": [*mapping["rules"], rule]}}
+    site.cloud.admin("PATCH", f"/OS-FEDERATION/mappings/{mapping['id']}", rules)
+    site.cloud.admin("PUT", f"/projects/{site.projects[0]}/groups/{group}/roles/{site.roles['admin']}")
+
+    assert ("cloud-operators", "admin", "top", "mapped-group") in named(site.review("--role", "admin")["rows"])
+
+
+def test_one_quarter_of_the_guide(site):
+    cloud, folder = site.cloud, site.folder / "access"
+    project = site.create("project", name="optics", domain_id="default")
+    for name in ("carol", "dave"):
+        user = site.create("user", name=name, password=PASSWORD, email=f"{name}@example.org")
+        cloud.admin("PUT", f"/projects/{project}/users/{user}/roles/{site.roles['member']}")
+
+    (folder / "cloud").mkdir(parents=True)
+    team = manifest({"name": "keystone"}, domainName="Default", groups=[], users=[user_entry("carol")])
+    (folder / "cloud/optics.yaml").write_text(yaml.safe_dump(team))
+    entries = yaml.safe_load(cloud.clouds_yaml.read_text())["clouds"]
+    (folder / "clouds.yaml").write_text(yaml.safe_dump({"clouds": {"production": entries[CLOUD]}}))
+
+    reader = Newcomer(folder)
+
+    reader.do(GUIDE, "1. Write the files")
+    for file in folder.glob("reviews/*/*.csv"):
+        signed = re.sub("(?m)^,", "keep,", file.read_text()).replace("keep,dave@", "remove,dave@")
+        file.write_text(signed)
+    (shown,) = blocks(GUIDE, "2. Sign them", "csv")
+    assert missing_lines(shown, (folder / "reviews/2030-Q1/project-optics.csv").read_text()) == []
+
+    (verify,), (shown,) = (blocks(GUIDE, "3. See what is open", language) for language in ("shell", "text"))
+    reader.run(verify, shown, status=1)
+
+    reader.do(GUIDE, "4. Remove the access, and verify", "The next quarter")
+    assert cloud.login("dave", PASSWORD, scope={"project": {"id": project}}).status == 401

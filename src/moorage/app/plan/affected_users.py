@@ -59,13 +59,17 @@ def affected_users(changes: Sequence[Change], api: Api) -> AffectedUsers:
 
     # Both states share their groups and users, so each is read once.
     read_holders(reading, replace(before, assignments=[*before.assignments, *after.assignments]), Filters())
-    old, new = (Review(api.url, "", [*assigned_rows(facts, lambda _: Declaration(), "")]) for facts in (before, after))
+    old, new = (Review(api.url, "", _rows_of_users(facts)) for facts in (before, after))
     difference = compare(new, old).changes
     assert difference is not None
 
     unread = (f"the users in {gap.object}: {gap.reason}" for gap in reading.gaps)
     uncounted = dict.fromkeys((*_uncountable(changes, before), *unread))
     return AffectedUsers(difference.gained, difference.lost, tuple(uncounted))
+
+
+def _rows_of_users(facts: Facts) -> list[Row]:
+    return [row for row in assigned_rows(facts, lambda _: Declaration(), "") if not row.person.is_group]
 
 
 def _with_writes(facts: Facts, changes: Sequence[Change]) -> Facts:

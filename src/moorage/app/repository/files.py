@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Final
 
 from moorage.app.offline.new_files import write_new
+from moorage.app.review.decisions import project_file
 from moorage.core.errors import InputError
 from moorage.core.yamlwrite import dump_all
 
@@ -45,7 +46,10 @@ def write_repository(out: Path, imported: Imported, host: str, cloud: str, owner
     if imported.secrets:
         texts[SECRETS] = dump_all(imported.secrets)
 
-    teams = [f"/cloud/teams/{name} {owner}\n" for name in sorted(imported.teams)]
+    teams = [
+        f"\n/cloud/teams/{name} {owner}\n/reviews/*/{project_file(obj['metadata']['name'])} {owner}\n"
+        for name, obj in sorted(imported.teams.items())
+    ]
     texts["CODEOWNERS"] = _template("CODEOWNERS", cloud, owner) + "".join(teams)
     texts["README.md"] = _template("README.md", cloud, owner) + _template(f"{host}.md", cloud, owner)
     texts[_PIPELINES[host]] = _template(f"{host}.yml", cloud, owner)

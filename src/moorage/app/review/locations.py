@@ -4,7 +4,8 @@ from collections.abc import Sequence
 from typing import Final
 
 from moorage.core.meta import text_at
-from moorage.keystone.review.model import UNDECLARED
+from moorage.keystone.importing.result import resource_name
+from moorage.keystone.review.model import UNDECLARED, Place
 from moorage.keystone.review.roles import Declaration, NamedAssignment
 from moorage.keystone.roles.expiry import end_of
 from moorage.runtime.manifests.files import Manifest
@@ -25,6 +26,14 @@ class Locations:
         for role in declared_roles(manifests):
             self._add(_declared_names(role), role.manifest, role.path, end_of(role.assignment.expires_at))
 
+        self._teams = {
+            _folded(
+                text_at(item.object, "spec", "domainName"), text_at(item.object, "spec", "name") or item.key.name
+            ): item.key.name
+            for item in manifests
+            if item.kind == "KeystoneProject"
+        }
+
         for keystone in (item for item in manifests if item.kind == "Keystone"):
             user = text_at(keystone.object, "spec", "bootstrap", "adminUser") or "admin"
             for scope in _BOOTSTRAP_SCOPES:
@@ -33,6 +42,11 @@ class Locations:
     def _add(self, names: _Names, manifest: Manifest, path: str, expires_at: str = "") -> None:
         line = line_of(manifest.file, manifest.document, path)
         self._places.setdefault(names, Declaration(f"{manifest.file}:{line}" if line else manifest.file, expires_at))
+
+    def team_of(self, project: Place) -> str:
+        """Return the name of the resource that declares a project, or ""."""
+        name = self._teams.get(_folded(project.domain, project.name), "")
+        return name and resource_name(name)
 
     def __call__(self, item: NamedAssignment) -> Declaration:
         if not self._has_manifests:

@@ -26,6 +26,7 @@ class Account:
     mfa_rules: tuple[tuple[str, ...], ...] = ()
     """The multi-factor rules in effect. A login must use every method of one of them."""
     email: str = ""
+    description: str = ""
     is_cached: bool = False
     """Whether a missing user is still in Keystone's cache, which keeps their credentials and tokens working."""
 
@@ -63,6 +64,7 @@ def account_of(user: JsonObject) -> Account:
         enabled=bool(user.get("enabled", True)),
         mfa_rules=rules_in_effect(user),
         email=str(user.get("email") or ""),
+        description=str(user.get("description") or ""),
     )
 
 

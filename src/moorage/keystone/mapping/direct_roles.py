@@ -86,7 +86,7 @@ def _grants(local: JsonObject, held: DirectRole) -> Iterator[JsonObject]:
         yield {PROJECTS_JSON: local[PROJECTS_JSON]}
 
     for project in local.get("projects", ()):
-        if can_become(project["name"], held.target.name) and _can_name(project["domain"], held.domain):
+        if can_become(project["name"], held.target.name) and can_name(project["domain"], held.domain):
             roles = (role for role in project["roles"] if can_become(role["name"], held.role.name))
             yield from ({"projects": [{"name": project["name"], "roles": [role]}]} for role in roles)
 
@@ -99,7 +99,7 @@ def user_queries(
     The last finds them all, unless Keystone has domain-specific drivers and the token is for a project.
     """
     references = [{"id": domain_id}, *_user_domains(rules)]
-    ids = [id for id, item in domains.items() if any(_can_name(ref, Named(item["name"], id)) for ref in references)]
+    ids = [id for id, item in domains.items() if any(can_name(ref, Named(item["name"], id)) for ref in references)]
     return [*({"idp_id": provider, "domain_id": id} for id in ids), {"idp_id": provider}]
 
 
@@ -133,7 +133,7 @@ def _user_domains(rules: Sequence[JsonObject]) -> Iterator[JsonObject]:
                 yield domain
 
 
-def _can_name(reference: JsonObject, domain: Named) -> bool:
+def can_name(reference: JsonObject, domain: Named) -> bool:
     if "id" in reference:
         return can_become(reference["id"], domain.id)
     return can_become(reference.get("name", ""), domain.name)

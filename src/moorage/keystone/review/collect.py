@@ -7,7 +7,7 @@ from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.access import accounts
-from moorage.keystone.access.reader import read_account, recording
+from moorage.keystone.access.reader import Reader, read_account, recording
 from moorage.keystone.audit.canary import PROVIDERS
 from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.access import SYSTEM, scope_in
@@ -16,7 +16,7 @@ from moorage.openstack.identity.directory import is_mapped_id
 from moorage.openstack.identity.errors import NotFound
 
 from .facts import Facts, Member
-from .model import Filters, Source
+from .model import UNLISTED, Filters, Source
 from .reading import Reading
 
 _SAMPLED_USERS: Final = 50
@@ -26,10 +26,12 @@ _USERS_OF_UNLISTED_GROUPS: Final = 1000
 def read_holders(reading: Reading, facts: Facts, filters: Filters) -> None:
     """Add the groups and users of the assignments."""
     with reading.of(Source.MAPPED_GROUP):
-        _read_guests(reading, facts, filters)
-    with reading.of(Source.GROUP):
-        unlisted = _read_groups(reading, facts)
-        _read_empty_groups(reading, facts, unlisted)
+        unsupported = _read_guests(reading, facts, filters)
+    reading.gaps += unsupported
+
+    # A group that is not read hides only its own roles, so it makes no whole source unread.
+    refused = _read_groups(reading, facts)
+    _read_empty_groups(reading, facts, refused)
 
     read_people(reading, facts, _actors(facts, "user"))
 
@@ -75,24 +77,35 @@ def admitted_assignments(facts: Facts, filters: Filters) -> list[JsonObject]:
 
 def _read_groups(reading: Reading, facts: Facts) -> set[str]:
     """Return the directory groups that exist, but whose members Keystone cannot list."""
-    unlisted = set()
+    refused = set()
+    partial_lists = set()
 
     def read(id: str) -> tuple[JsonObject, list[JsonObject]]:
         group = reading.find("group", id)
+        reader = Reader(reading.api)
         try:
-            return group, reading.members(_members_of(group), id) if group else []
+            users = reader.members(_members_of(group), id) if group else []
         except NotFound:
             if not is_mapped_id(id):
                 raise
-            unlisted.add(id)
+            refused.add(id)
             return group, []
 
-    for id, (group, users) in reading.each("group", sorted(_actors(facts, "group")), read).items():
+        if reader.gaps:
+            reading.gaps.extend(reader.gaps)
+            partial_lists.add(id)
+        return group, users
+
+    ids = _actors(facts, "group")
+    found = reading.each("group", sorted(ids), read)
+    for id, (group, users) in found.items():
         facts.groups[id] = group
         for user in users:
             facts.members[id].append(Member(user["id"]))
             facts.add_person(accounts.account_of(user))
-    return unlisted
+
+    facts.group_states.update(dict.fromkeys(refused | partial_lists | (ids - found.keys()), UNLISTED))
+    return refused
 
 
 def _members_of(group: JsonObject) -> str:
@@ -114,6 +127,7 @@ def _read_empty_groups(reading: Reading, facts: Facts, unlisted: set[str]) -> No
             return reading.groups_of(f"groups of user {user}", user)
         return []
 
+    known_gaps = len(reading.gaps)
     records = reading.items("records of past logins", "/users")
     domains_of_unlisted = {empty[id]["domain_id"] for id in empty.keys() & unlisted}
     sample = []
@@ -126,20 +140,31 @@ def _read_empty_groups(reading: Reading, facts: Facts, unlisted: set[str]) -> No
         for id in empty.keys() & {group["id"] for group in groups}:
             facts.members[id].append(Member(user))
             found.add(user)
+
+    if len(reading.gaps) > known_gaps:
+        facts.group_states.update(dict.fromkeys(empty, UNLISTED))
     read_people(reading, facts, found)
 
     for id, group in sorted(empty.items()):
         if id in unlisted:
-            why = "Keystone cannot list a group with a nested group or a deleted user, so only past logins are shown"
+            why = (
+                "Keystone cannot list a group that was just deleted, or that has a nested group or a deleted user, so"
+                " only past logins are shown"
+            )
         elif facts.members[id]:
             why = "Keystone lists none, as for a large group of Active Directory; set group_ad_nesting for its domain"
         else:
             continue
         reading.gaps.append(Gap("truncated", _members_of(group), why))
+        facts.group_states[id] = UNLISTED
 
 
-def _read_guests(reading: Reading, facts: Facts, filters: Filters) -> None:
-    """Keystone leaves mapped members out of a group's list, and shows them only in each guest's own."""
+def _read_guests(reading: Reading, facts: Facts, filters: Filters) -> list[Gap]:
+    """Return a gap for each provider whose mapped members Keystone does not store.
+
+    Keystone leaves mapped members out of a group's list, and shows them only in each guest's own.
+    """
+    unsupported = []
     may_have_mapped_groups = not all(map(is_mapped_id, _actors(facts, "group")))  # a directory's groups have none
 
     for provider in reading.items("identity providers", PROVIDERS):
@@ -156,9 +181,10 @@ def _read_guests(reading: Reading, facts: Facts, filters: Filters) -> None:
             continue
 
         has_memberships = _read_mapped_groups(reading, facts, admitted)
-        if not has_memberships and not provider.get("authorization_ttl"):
+        if provider.get("enabled", True) and not (has_memberships or provider.get("authorization_ttl")):
             why = "Keystone stores them only if the provider has an authorization_ttl"
-            reading.gaps.append(Gap("unsupported", f"the mapped groups of the {what}", why))
+            unsupported.append(Gap("unsupported", f"the mapped groups of the {what}", why))
+    return unsupported
 
 
 def _read_mapped_groups(reading: Reading, facts: Facts, guests: list[str]) -> bool:

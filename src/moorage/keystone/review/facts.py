@@ -30,6 +30,8 @@ class Facts:
     assignments: list[JsonObject] = field(default_factory=list)
     groups: dict[str, JsonObject] = field(default_factory=dict)
     members: dict[str, list[Member]] = field(default_factory=lambda: defaultdict(list))
+    group_states: dict[str, str] = field(default_factory=dict)
+    """MAPPED or UNLISTED, for each group that may have more than its `members`."""
     people: dict[str, Person] = field(default_factory=dict)
     _places: dict[tuple[str, str], Place] = field(default_factory=dict, init=False)
 
@@ -46,11 +48,17 @@ class Facts:
 
         kind = "guest" if account.source is accounts.Source.FEDERATED else "user"
         can_log_in = account.can_log_in and is_domain_enabled
-        person = Person(account.id, account.name, self.domain_name(account.domain_id), kind, state, can_log_in)
+        domain = self.domain_name(account.domain_id)
+        person = Person(account.id, account.name, domain, kind, state, can_log_in, account.email or account.description)
         self.people.setdefault(account.id, person)
 
     def person(self, id: str) -> Person:
         return self.people.get(id) or Person(id, state="unknown")
+
+    def group(self, id: str) -> Person:
+        item = self.groups.get(id, {})
+        domain = self.domain_name(item.get("domain_id") or "")
+        return Person(id, item.get("name", ""), domain, "group", self.group_states.get(id, ""))
 
     def place(self, kind: str, id: str) -> Place:
         if (kind, id) not in self._places:

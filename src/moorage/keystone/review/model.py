@@ -7,6 +7,12 @@ from typing import Final, NamedTuple
 from moorage.openstack.audit.findings import Gap
 
 UNDECLARED: Final = "undeclared"
+MAPPED: Final = "mapped"
+UNLISTED: Final = "unlisted"
+_GROUP_NOTES: Final = {
+    MAPPED: "check its members at the identity provider",
+    UNLISTED: "Keystone did not list all its members",
+}
 
 
 class Source(StrEnum):
@@ -21,13 +27,15 @@ class Source(StrEnum):
 
 ASSIGNED: Final = (Source.DIRECT, Source.GROUP, Source.MAPPED_GROUP)
 """The sources of the roles in the token of a login."""
+OWN_CREDENTIALS: Final = (Source.APPLICATION_CREDENTIAL, Source.EC2_CREDENTIAL)
+"""These work only while their owner has a role on their project."""
 
 
 class Person(NamedTuple):
-    """A user, or the service or workload that holds a grant.
+    """A user, a group, or the service or workload that holds a grant.
 
     `kind` is "guest" for a user of single sign-on. `state` is empty, "disabled", "missing", or "unknown" if the user
-    could not be read.
+    could not be read. A group is MAPPED or UNLISTED if it may have members who have no row.
     """
 
     id: str
@@ -36,9 +44,15 @@ class Person(NamedTuple):
     kind: str = "user"
     state: str = ""
     can_log_in: bool = True
+    contact: str = ""
+
+    @property
+    def is_group(self) -> bool:
+        return self.kind == "group"
 
     def __str__(self) -> str:
-        return f"{self.name}@{self.domain}" if self.name and self.domain else self.name or self.id
+        name = f"{self.name}@{self.domain}" if self.name and self.domain else self.name or self.id
+        return f"group {name}" if self.is_group else name
 
 
 class Place(NamedTuple):
@@ -98,9 +112,13 @@ class Row(NamedTuple):
         return self.person.can_log_in and not self.scope.is_disabled
 
     @property
+    def is_admin(self) -> bool:
+        return self.role.name.lower() == "admin"
+
+    @property
     def order(self) -> tuple[object, ...]:
         """Administrators come first."""
-        return self.role.name.lower() != "admin", str(self.person), str(self.scope), self.role.name, self.reason
+        return not self.is_admin, str(self.person), str(self.scope), self.role.name, self.reason
 
     @property
     def reason(self) -> str:
@@ -115,7 +133,8 @@ class Row(NamedTuple):
 
     @property
     def note(self) -> str:
-        marks = [f"{self.person.state} user"] if self.person.state else []
+        state = self.person.state
+        marks = [_GROUP_NOTES.get(state, f"{state} user")] if state else []
         if self.person.state == "disabled" and self.person.can_log_in:
             marks.append("whom single sign-on still admits")
         if self.scope.is_disabled:
@@ -146,20 +165,49 @@ class Filters(NamedTuple):
         return self.project in ("", project) and self.domain in ("", domain)
 
 
+class Coverage(NamedTuple):
+    """What a reader needs in order to rely on a report. One of release 0.9 has none of it.
+
+    Args:
+        cloud: its name in clouds.yaml.
+        manifests: their paths, and `commit` their version. Both are empty if no declarations were checked.
+        narrowed_to: the filters, by name.
+    """
+
+    cloud: str = ""
+    time: str = ""
+    login: str = ""
+    version: str = ""
+    manifests: str = ""
+    commit: str = ""
+    narrowed_to: str = ""
+
+
 @dataclass(frozen=True, slots=True)
 class Changes:
-    """The differences from an earlier report. `unconfirmed` are its rows whose source could not be read this time."""
+    """The differences from an earlier report.
+
+    Args:
+        unconfirmed: its rows that this review could not have seen.
+        newly_seen: this review's rows that it could not have seen.
+    """
 
     since: str
-    was_complete: bool
-    gained: list[Row]
-    lost: list[Row]
-    unconfirmed: list[Row]
+    gained: list[Row] = field(default_factory=list)
+    lost: list[Row] = field(default_factory=list)
+    unconfirmed: list[Row] = field(default_factory=list)
+    newly_seen: list[Row] = field(default_factory=list)
 
 
 @dataclass(frozen=True, slots=True)
 class Review:
-    """`unread` are the sources of which `gaps` may hide rows."""
+    """Everyone's access at one time.
+
+    Args:
+        unread: the sources of which `gaps` may hide any row.
+        groups: the roles of the groups themselves, whichever user is selected. It is None in a report of release 0.9.
+            A saved report has only the groups that may hide members.
+    """
 
     url: str
     date: str
@@ -168,3 +216,5 @@ class Review:
     unread: frozenset[Source] = frozenset()
     filters: Filters = field(default_factory=Filters)
     changes: Changes | None = None
+    groups: list[Row] | None = field(default_factory=list)
+    coverage: Coverage = field(default_factory=Coverage)

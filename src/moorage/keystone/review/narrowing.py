@@ -13,12 +13,12 @@ from .model import Filters
 from .reading import Reading
 
 
-def resolve(reading: Reading, facts: Facts, given: Filters) -> Filters:
-    """Raise InputError unless each option names exactly one object."""
+def resolve(reading: Reading, facts: Facts, given: Filters, earlier: Filters) -> Filters:
+    """Raise InputError unless each option names exactly one object. One of the `earlier` IDs may be a deleted one's."""
 
     def only(option: str, text: str, objects: Iterable[JsonObject]) -> str:
-        if not text:
-            return ""
+        if text in ("", getattr(earlier, option)):
+            return text
 
         found = {item["id"]: _full_name(facts, item) for item in objects if _is_named(facts, item, text)}
         if len(found) == 1:
@@ -39,6 +39,17 @@ def resolve(reading: Reading, facts: Facts, given: Filters) -> Filters:
         user=only("user", given.user, _candidates(reading, facts, given.user)),
         role=only("role", given.role, (item for item in facts.roles.values() if not item.get("domain_id"))),
     )
+
+
+def described(facts: Facts, filters: Filters) -> str:
+    """Name the filters for a reader."""
+    parts = {
+        "project": facts.place("project", filters.project),
+        "domain": facts.place("domain", filters.domain),
+        "user": f"user {facts.person(filters.user)}",
+        "role": f"role {facts.role(filters.role).name}",
+    }
+    return ", ".join(str(text) for option, text in parts.items() if getattr(filters, option))
 
 
 def _full_name(facts: Facts, item: JsonObject) -> str:

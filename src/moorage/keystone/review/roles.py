@@ -8,7 +8,7 @@ from moorage.core.meta import JsonObject
 from moorage.openstack.identity.access import SYSTEM, scope_in
 
 from .facts import Facts
-from .model import Place, Row, Source
+from .model import MAPPED, Person, Place, Row, Source
 
 
 class NamedAssignment(NamedTuple):
@@ -34,6 +34,7 @@ type Locate = Callable[[NamedAssignment], Declaration]
 
 
 def assigned_rows(facts: Facts, locate: Locate, date: str) -> Iterator[Row]:
+    """Yield the roles of each user, and those of each group itself."""
     places = cache(facts.places_reached)
     roles = cache(facts.roles_in_token)
 
@@ -43,12 +44,11 @@ def assigned_rows(facts: Facts, locate: Locate, date: str) -> Iterator[Row]:
         assigned = facts.role(item["role"]["id"])
         named = _named(facts, item, target, inherited=scope.inherited)
         declared, entry_ends = locate(named)
-        via = f"{named.holder}@{named.holder_domain}" if named.kind == "group" else ""
+        via = f"{named.holder}@{named.holder_domain}" if named.kind == "group" and named.holder else ""
         inherited_from = str(target) if scope.inherited else ""
 
-        for user, source, membership_ends in _holders(facts, item):
+        for person, source, membership_ends in _holders(facts, item):
             expires_at = min(filter(None, (entry_ends, membership_ends)), default="")
-            person = facts.person(user)
             row = Row(person, assigned, target, source, via, "", inherited_from, "", expires_at, declared, date)
 
             for role in roles(assigned.id):
@@ -77,11 +77,14 @@ def _named(facts: Facts, item: JsonObject, target: Place, *, inherited: bool) ->
     return NamedAssignment(*holder, role.get("name", ""), role_domain, target, inherited)
 
 
-def _holders(facts: Facts, item: JsonObject) -> Iterator[tuple[str, Source, str]]:
-    """Yield each user's ID, how the assignment reaches them, and when that ends."""
+def _holders(facts: Facts, item: JsonObject) -> Iterator[tuple[Person, Source, str]]:
+    """Yield each holder, how the assignment reaches them, and when that ends."""
     if "user" in item:
-        yield item["user"]["id"], Source.DIRECT, ""
+        yield facts.person(item["user"]["id"]), Source.DIRECT, ""
         return
 
-    for member in facts.members.get(item["group"]["id"], ()):
-        yield member.id, Source.MAPPED_GROUP if member.expires_at else Source.GROUP, member.expires_at
+    group = facts.group(item["group"]["id"])
+    yield group, Source.MAPPED_GROUP if group.state == MAPPED else Source.GROUP, ""
+
+    for member in facts.members.get(group.id, ()):
+        yield facts.person(member.id), Source.MAPPED_GROUP if member.expires_at else Source.GROUP, member.expires_at
