@@ -1,5 +1,6 @@
 """Names stay text in a spreadsheet and in the page."""
 
+import asyncio
 import csv
 import io
 import subprocess
