@@ -20,6 +20,7 @@ from moorage.runtime.manifests.files import parsed
 TEAM = "project-optics.csv"
 READER = MEMBER._replace(role=Role("4", "reader"))
 BOB = MEMBER._replace(person=ALICE._replace(id="8", name="=Bob, Jr;", contact="bob@example.org"))
+ELSEWHERE = ADMIN._replace(scope=OPTICS._replace(id="9"))
 COVERAGE = Coverage(time=format_timestamp(utc_now()), manifests="cloud")
 
 
@@ -131,9 +132,12 @@ def test_deleted_file_and_namesakes_need_their_decisions(tmp_path):
         pytest.param(MEMBER, [MEMBER._replace(source=Source.EC2_CREDENTIAL)], {}, {"remove", "removed"}, id="dead key"),
         pytest.param(MEMBER, [], {"unread": frozenset(Source)}, {"removed"}, id="unread"),
         pytest.param(MEMBER, [], {"groups": [of_group(UNLISTED)]}, {"removed"}, id="unlisted group"),
+        pytest.param(MEMBER, [], {"groups": [of_group(UNLISTED, READER)]}, {"removed"}, id="its other role"),
+        pytest.param(ADMIN, [], {"groups": [of_group(UNLISTED)]}, {"remove", "removed"}, id="its lower role"),
+        pytest.param(ADMIN, [], {"groups": [of_group(UNLISTED, ELSEWHERE)]}, {"removed"}, id="its admin elsewhere"),
         pytest.param(GUEST, [], {"groups": [of_group(MAPPED)]}, {"removed"}, id="no recent login"),
         pytest.param(of_group(UNLISTED), [], {"groups": [of_group("")]}, set(), id="group that is listed now"),
-        pytest.param(ADMIN, [ADMIN._replace(scope=OPTICS._replace(id="9"))], {}, set(), id="admin elsewhere"),
+        pytest.param(ADMIN, [ELSEWHERE], {}, set(), id="admin elsewhere"),
         pytest.param(ADMIN, [MEMBER], {}, {"remove", "removed"}, id="demoted"),
         pytest.param(
             MEMBER,

@@ -28,6 +28,7 @@ class Verifier:
         self._signing = signing
         self._labels = signing.labels
         self._blind = BlindSpots(now)
+        self._hiding_groups = [row for row in now.groups or () if row.person.state and row.is_usable]
         self._locked_out = {row.person.id for row in now.rows if not row.person.can_log_in}
         self._verdict = Verdict()
 
@@ -80,7 +81,7 @@ class Verifier:
 
         if kept := self._remaining(file, rows[0]):
             return f"still has {kept.role.name} on {kept.scope} ({kept.reason}). Remove that access"
-        if not any(self._may_remain(row) for row in rows):
+        if not any(self._may_remain(file, row) for row in rows):
             return ""
 
         if decision is Decision.REMOVED:
@@ -97,5 +98,16 @@ class Verifier:
             return self._on_scope.get((signed.person.id, signed.scope.id))
         return next(iter(self._in_file[file][signed.person.id]), None)
 
-    def _may_remain(self, row: Row) -> bool:
-        return row.person.id not in self._locked_out and self._blind.hide(row)
+    def _may_remain(self, file: str, row: Row) -> bool:
+        """A group with unknown members may give the signed role, or another that would count as remaining."""
+        if row.person.id in self._locked_out:
+            return False
+
+        possible = [row]
+        for group in self._hiding_groups:
+            is_on_scope = group.scope.id == row.scope.id or group.scope.kind == "system"
+            if is_on_scope and (file != OF_OWNER or self._signing.file_of(group._replace(scope=row.scope)) == file):
+                possible.append(row._replace(role=group.role, source=group.source))
+            elif group.is_admin and row.is_admin:
+                possible.append(group._replace(person=row.person))
+        return any(map(self._blind.hide, possible))
