@@ -38,5 +38,4 @@ def test_unchanged_plan_sends_no_request_for_a_project_or_a_user(tmp_path):
         teams.check_plan_is_empty()
         requests = log.read_text().splitlines()[before:]
 
-        print(len(requests), "requests:", *requests[:60], sep="\n")
-        assert 0 < len(requests) < PROJECTS / 10
+        assert 0 < len(requests) < 100, "a domain's first 50 names are looked up one by one, and the rest by the page"
