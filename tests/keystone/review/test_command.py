@@ -195,3 +195,12 @@ def test_mapped_group_is_a_row_before_anyone_logs_in(fake, tmp_path, local, remo
     rows = named(report(tmp_path, fake.environment)["rows"])
 
     assert rows == ({("ops", "member", "web", "mapped-group")} if is_mapped else set())
+
+
+def test_outage_writes_no_files_to_sign_and_calls_no_role_undeclared(fake, tmp_path):
+    (tmp_path / "team.yaml").write_text(json.dumps(project()))
+    fake.intercept = lambda request: error(500) if request.startswith("GET /groups/") else None
+
+    result = report(tmp_path, fake.environment, "-f", "team.yaml", "--out", "signed", status=3)
+
+    assert ({row["declared"] for row in result["rows"]}, (tmp_path / "signed").exists()) == ({""}, False)

@@ -15,12 +15,14 @@ from moorage.app.review.verification import Verifier
 from moorage.core.errors import InputError
 from moorage.core.timestamps import format_timestamp, utc_now
 from moorage.keystone.review.model import MAPPED, UNLISTED, Coverage, Role, Source
+from moorage.openstack.audit.findings import Gap
 from moorage.runtime.manifests.files import parsed
 
 TEAM = "project-optics.csv"
 READER = MEMBER._replace(role=Role("4", "reader"))
 BOB = MEMBER._replace(person=ALICE._replace(id="8", name="=Bob, Jr;", contact="bob@example.org"))
 ELSEWHERE = ADMIN._replace(scope=OPTICS._replace(id="9"))
+OUTAGE = Gap("failed", "group", "why")
 COVERAGE = Coverage(time=format_timestamp(utc_now()), manifests="cloud")
 
 
@@ -43,8 +45,9 @@ def sign(path, decision, delimiter=","):
     path.write_text(stream.getvalue())
 
 
-def verify(folder, *rows, **fields):
-    return Verifier(folder, read_folder(folder), review_of(*rows, **fields)).verify()
+def verify(folder, *rows, team=None, **fields):
+    locations = Locations(parsed(json.dumps(team), "team.yaml") if team else [])
+    return Verifier(folder, read_folder(folder), review_of(*rows, **fields), locations).verify()
 
 
 def test_each_person_has_one_line_and_no_team_decides_about_admin(tmp_path):
@@ -78,8 +81,9 @@ def test_without_manifests_each_project_has_a_file_of_its_own(tmp_path):
         lambda text: text.replace("\n", "\r").encode(),
         lambda text: text.replace("'", "").replace("\n", "\r\n\r\n").encode("utf-16"),
         lambda text: "\n".join(sorted(text.splitlines())).encode(),
+        lambda text: f"\ufeffsep=;\n{text}".encode("utf-16"),
     ],
-    ids=["plain", "upper case", "old line ends", "UTF-16", "sorted"],
+    ids=["plain", "upper case", "old line ends", "UTF-16", "sorted", "named separator"],
 )
 def test_file_as_people_save_it(tmp_path, delimiter, save):
     write(tmp_path, MEMBER, BOB)
@@ -113,6 +117,16 @@ def test_edit_that_decides_nothing_is_reported_with_its_place(tmp_path, edit, pl
     assert place in problem
 
 
+def test_second_copy_of_a_file_is_not_ignored(tmp_path):
+    write(tmp_path, MEMBER)
+    sign(tmp_path / TEAM, "keep")
+    (tmp_path / TEAM).copy(tmp_path / "project-optics (1).CSV")
+
+    (problem,) = verify(tmp_path, MEMBER).problems
+
+    assert "(1).CSV" in problem
+
+
 def test_deleted_file_and_namesakes_need_their_decisions(tmp_path):
     namesake = MEMBER._replace(person=ALICE._replace(id="6", name="Alice"))
     write(tmp_path, MEMBER, namesake, ADMIN._replace(person=BOB.person))
@@ -131,6 +145,11 @@ def test_deleted_file_and_namesakes_need_their_decisions(tmp_path):
         pytest.param(MEMBER, [MEMBER._replace(source=Source.TRUST)], {}, set(), id="trust"),
         pytest.param(MEMBER, [MEMBER._replace(source=Source.EC2_CREDENTIAL)], {}, {"remove", "removed"}, id="dead key"),
         pytest.param(MEMBER, [], {"unread": frozenset(Source)}, {"removed"}, id="unread"),
+        pytest.param(MEMBER, [], {"groups": [of_group(UNLISTED)], "gaps": [OUTAGE]}, set(), id="outage"),
+        pytest.param(MEMBER, [MEMBER._replace(person=ALICE._replace(id="new"))], {}, set(), id="created again"),
+        pytest.param(MEMBER, [], {"team": project()}, set(), id="still declared"),
+        pytest.param(MEMBER, [], {"team": project(), "groups": [of_group("")]}, {"remove", "removed"}, id="left"),
+        pytest.param(MEMBER, [], {"team": project(groups=[])}, {"remove", "removed"}, id="no longer declared"),
         pytest.param(MEMBER, [], {"groups": [of_group(UNLISTED)]}, {"removed"}, id="unlisted group"),
         pytest.param(MEMBER, [], {"groups": [of_group(UNLISTED, READER)]}, {"removed"}, id="its other role"),
         pytest.param(ADMIN, [], {"groups": [of_group(UNLISTED)]}, {"remove", "removed"}, id="its lower role"),

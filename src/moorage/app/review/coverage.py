@@ -60,7 +60,7 @@ def summary(review: Review) -> str:
     )
     if groups:
         administrators = people_in(row for row in groups if row.is_admin)
-        parts.append(f"groups with unknown members: {people_in(groups)}, {administrators} of them with the role admin")
+        parts.append(f"groups with unknown members: {people_in(groups)} ({administrators} with the role admin)")
 
     if changes := review.changes:
         parts.append(

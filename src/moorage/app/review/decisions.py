@@ -108,7 +108,11 @@ def _tables(signing: Signing) -> Iterator[tuple[str, list[Sequence[str]]]]:
 
     for file, people in signing.lines(review.rows).items():
         first = next(iter(people.values()))[0]
-        subject = "administrators, and all access that no team's file has" if file == OF_OWNER else first.scope
+        subject = (
+            "administrators, and all access that no team's file has"
+            if file == OF_OWNER
+            else f"{first.scope}, without administrators"
+        )
         head = (signing.stamp, f"# For: {subject}", *about, "# Write keep or remove before each person")
         table: list[Sequence[str]] = [*([" ".join(line.split())] for line in head), _HEADER]
 
@@ -142,7 +146,7 @@ def read_folder(folder: Path) -> Signing:
 
 def read_lines(path: Path, stamp: str) -> list[Line]:
     """Raise InputError unless the file belongs to this review. A spreadsheet may have changed the separator."""
-    text = re.sub(r"\r\n?", "\n", text_of(str(path)))
+    text = re.sub(r"\r\n?", "\n", text_of(str(path))).lstrip("\ufeff")
     if stamp.casefold() not in text.casefold():
         raise InputError(str(path), f"lacks the line `{stamp}`", "Restore this review's file from git, and sign that")
 
@@ -155,6 +159,6 @@ def read_lines(path: Path, stamp: str) -> list[Line]:
         (cells,) = csv.reader([line], delimiter=header[1])
         decision, person, *_ = (*cells, "", "")
         decision = decision.strip().casefold()
-        if (decision or person.strip()) and decision != "decision" and not line.lstrip('" ').startswith("#"):
+        if (decision or person.strip()) and decision != "decision" and not line.lstrip('" ').startswith(("#", "sep=")):
             lines.append(Line(number, label_key(person), decision))
     return lines

@@ -69,11 +69,13 @@ def _questions(review: Review) -> dict[str, _Question]:
 def _answers(
     review: Review, rows: Sequence[Row], changes: Sequence[tuple[str, Row]], labels: Mapping[str, str]
 ) -> Iterator[str]:
+    none = "None in the part that this review covers" if review.gaps or review.coverage.narrowed_to else "None"
+
     def answer(title: str, link: str, found: Sequence[Row], *, marks_administrators: bool = False) -> str:
         marked = {row.person.id for row in found if row.is_admin and marks_administrators}
         ids = dict.fromkeys(row.person.id for row in found)
         names = join_limited([labels[id] + (" (admin)" if id in marked else "") for id in ids], _NAMED)
-        text = f"<b>{people_in(found)}:</b> {escape(names)}" if found else "None found" if review.gaps else "None"
+        text = f"<b>{people_in(found)}:</b> {escape(names)}" if found else none
         return f'<dt><a href="#{link}">{title}</a><dd>{text}'
 
     for kind in ("gained", "newly seen", "lost", "unconfirmed"):

@@ -3,12 +3,15 @@
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
+from itertools import chain
 from pathlib import Path
 
 from moorage.core.errors import InputError
+from moorage.core.timestamps import format_timestamp, utc_now
 from moorage.keystone.review.comparison import BlindSpots
 from moorage.keystone.review.folding import label_key
-from moorage.keystone.review.model import OWN_CREDENTIALS, Review, Row
+from moorage.keystone.review.model import ASSIGNED, UNDECLARED, Person, Review, Row
+from moorage.keystone.review.roles import Locate, NamedAssignment
 
 from .decisions import OF_OWNER, Decision, Line, Signing, read_lines
 
@@ -23,25 +26,27 @@ class Verdict:
 
 
 class Verifier:
-    def __init__(self, folder: Path, signing: Signing, now: Review) -> None:
+    def __init__(self, folder: Path, signing: Signing, now: Review, locate: Locate) -> None:
         self._folder = folder
         self._signing = signing
+        self._locate = locate
         self._labels = signing.labels
         self._blind = BlindSpots(now)
+        self._has_failed_reads = now.has_failed_reads
         self._hiding_groups = [row for row in now.groups or () if row.person.state and row.is_usable]
+        self._group_roles = {(row.via, row.role.id, row.scope.id) for row in now.groups or ()}
         self._locked_out = {row.person.id for row in now.rows if not row.person.can_log_in}
         self._verdict = Verdict()
 
-        current = [*now.rows, *(now.groups or ())]
-        self._in_file = signing.lines(current)
-        self._on_scope = {
-            (row.person.id, row.scope.id): row
-            for row in reversed(current)
-            if row.is_usable and row.source not in OWN_CREDENTIALS
-        }
+        self._current = defaultdict(list)
+        for people in signing.lines([*now.rows, *(now.groups or ())]).values():
+            for row in chain.from_iterable(people.values()):
+                for key in _keys_of(row.person):
+                    self._current[key].append(row)
 
     def verify(self) -> Verdict:
-        for file, people in sorted(self._signing.lines(self._signing.review.rows).items()):
+        files = self._signing.lines(self._signing.review.rows)
+        for file, people in sorted(files.items()):
             path = self._folder / file
             try:
                 lines = read_lines(path, self._signing.stamp)
@@ -49,6 +54,10 @@ class Verifier:
                 self._verdict.problems.append(str(error))
             else:
                 self._verdict.problems += self._problems(path, people, lines)
+
+        for path in sorted(self._folder.glob("*.csv", case_sensitive=False)):
+            if path.name not in files:
+                self._verdict.problems.append(f"{path}: is no file of this review. Move its decisions, and delete it")
         return self._verdict
 
     def _problems(self, path: Path, people: dict[str, list[Row]], lines: Sequence[Line]) -> Iterator[str]:
@@ -67,12 +76,13 @@ class Verifier:
             if len({line.decision for line in own}) > 1:
                 yield f"{place} has another decision in line {own[0].number}. Delete one of the lines"
             elif own[0].decision not in Decision:
-                yield f"{place} has no decision. Write keep or remove in the first column"
+                written = f"the unknown decision {own[0].decision!r}" if own[0].decision else "no decision"
+                yield f"{place} has {written}. Write keep or remove in the first column"
             elif why := self._why_not_in_effect(Decision(own[0].decision), path.name, rows, place):
                 yield f"{place} {why}"
 
         for line, *_ in by_person.values():
-            yield f"{path}:{line.number}: names nobody of this review. Restore the line, or delete it"
+            yield f"{path}:{line.number}: names nobody of this file. Correct it, or tell the owner and delete it"
 
     def _why_not_in_effect(self, decision: Decision, file: str, rows: Sequence[Row], place: str) -> str:
         self._verdict.decisions[decision] += 1
@@ -81,9 +91,13 @@ class Verifier:
 
         if kept := self._remaining(file, rows[0]):
             return f"still has {kept.role.name} on {kept.scope} ({kept.reason}). Remove that access"
+        if declared := next(filter(None, map(self._still_declared, rows)), ""):
+            return f"has lost a role that {declared} still declares. Remove it there, or an apply may restore it"
         if not any(self._may_remain(file, row) for row in rows):
             return ""
 
+        if self._has_failed_reads:
+            return "may still have the access, because a request has failed. Repair what is NOT SEEN, and verify again"
         if decision is Decision.REMOVED:
             self._verdict.attested.append(place)
             return ""
@@ -94,9 +108,23 @@ class Verifier:
 
     def _remaining(self, file: str, signed: Row) -> Row | None:
         """Another role, or the same one from another source, is no removal."""
-        if file != OF_OWNER:
-            return self._on_scope.get((signed.person.id, signed.scope.id))
-        return next(iter(self._in_file[file][signed.person.id]), None)
+        rows = (row for key in _keys_of(signed.person) for row in self._current[key])
+        if file == OF_OWNER:
+            return next((row for row in rows if self._signing.file_of(row) == file), None)
+        return next((row for row in rows if row.scope.id == signed.scope.id), None)
+
+    def _still_declared(self, row: Row) -> str:
+        """Return the line of a role that was only revoked by hand. Leaving a group leaves the group its role."""
+        if row.source not in ASSIGNED or row.inherited_from or row.person.id in self._locked_out:
+            return ""
+        if (row.via, row.role.id, row.scope.id) in self._group_roles:
+            return ""
+
+        name, _, domain = row.via.rpartition("@")
+        holder = ("group", name, domain) if row.via else ("user", row.person.name, row.person.domain)
+        place, expires_at = self._locate(NamedAssignment(*holder, row.role.name, "", row.scope, inherited=False))
+        has_expired = bool(expires_at) and expires_at <= format_timestamp(utc_now())
+        return "" if place == UNDECLARED or has_expired else place
 
     def _may_remain(self, file: str, row: Row) -> bool:
         """A group with unknown members may give the signed role, or another that would count as remaining."""
@@ -111,3 +139,8 @@ class Verifier:
             elif group.is_admin and row.is_admin:
                 possible.append(group._replace(person=row.person))
         return any(map(self._blind.hide, possible))
+
+
+def _keys_of(person: Person) -> tuple[str, str]:
+    """An account that is created again has a new ID, and the rejected name."""
+    return person.id, label_key(str(person))

@@ -17,6 +17,7 @@ from moorage.core.printable import printable
 
 if TYPE_CHECKING:
     from moorage.app.review.decisions import Signing
+    from moorage.app.review.locations import Locations
     from moorage.keystone.review.model import Review
 
 _TIMEOUT: Final = 120
@@ -87,10 +88,13 @@ def command(
         review = review_access(region, endpoint, locations, filters, earlier, coverage)
 
     if verify and signing:
-        raise click.exceptions.Exit(_verify(verify, signing, review))
+        raise click.exceptions.Exit(_verify(verify, signing, review, locations))
 
-    for path in decisions.write_folder(out, review, locations) if out else ():
-        print_stderr(f"wrote {path}")
+    if out and review.has_failed_reads:
+        print_stderr(f"wrote nothing to {out}, because the leads would sign a partial list")
+    elif out:
+        for path in decisions.write_folder(out, review, locations):
+            print_stderr(f"wrote {path}")
     _print(review, output, has_table=not out)
 
     gaps = [gap._replace(id="forbidden") if gap.id == "filtered" else gap for gap in review.gaps]
@@ -143,24 +147,30 @@ def _print_section(title: str, lines: Sequence[str]) -> None:
         click.echo(printable(f"  {line}"))
 
 
-def _verify(folder: Path, signing: Signing, now: Review) -> int:
+def _verify(folder: Path, signing: Signing, now: Review, locations: Locations) -> int:
     """Print the verdict, and return the exit status."""
     from moorage.app.review.tables import changed_rows
     from moorage.app.review.verification import Verifier
-    from moorage.keystone.review.folding import without_implied
+    from moorage.keystone.review.folding import people_in, without_implied
 
-    verdict = Verifier(folder, signing, now).verify()
-    counts = ", ".join(f"{count} {decision}" for decision, count in sorted(verdict.decisions.items()))
-    result = f"not verified, open points: {len(verdict.problems)}" if verdict.problems else "verified"
-    click.echo(printable(f"{folder}: {result}; decisions: {counts or 'none'}"))
-    _print_coverage(now)
-
+    verdict = Verifier(folder, signing, now, locations).verify()
     marks = {"gained": "", "newly seen": ", which may be older"}
-    gains = [
-        f"{row.person}: {row.role.name} on {row.scope} ({row.reason}){marks[kind]}"
-        for kind, row in changed_rows(now, without_implied)
-        if kind in marks
-    ]
+    unsigned = [(kind, row) for kind, row in changed_rows(now, without_implied) if kind in marks]
+    gains = [f"{row.person}: {row.role.name} on {row.scope} ({row.reason}){marks[kind]}" for kind, row in unsigned]
+
+    counts = ", ".join(f"{count} {decision}" for decision, count in sorted(verdict.decisions.items()))
+    parts = [f"not verified, open points: {len(verdict.problems)}" if verdict.problems else "verified"]
+    parts.append(f"decisions: {counts or 'none'}")
+    if unsigned:
+        administrators = people_in(row for _, row in unsigned if row.is_admin)
+        parts.append(
+            f"new and not signed: {people_in(row for _, row in unsigned)} ({administrators} with the role admin)"
+        )
+    if now.gaps:
+        parts.append("the review is incomplete")
+
+    click.echo(printable(f"{folder}: {'; '.join(parts)}"))
+    _print_coverage(now)
     _print_section(f"GAINED SINCE {signing.review.date}, AND NOT SIGNED", gains)
     _print_section("REMOVED ON A LEAD'S WORD, WHICH KEYSTONE CANNOT CONFIRM", verdict.attested)
     _print_section("OPEN", verdict.problems)

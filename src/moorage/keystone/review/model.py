@@ -218,3 +218,8 @@ class Review:
     changes: Changes | None = None
     groups: list[Row] | None = field(default_factory=list)
     coverage: Coverage = field(default_factory=Coverage)
+
+    @property
+    def has_failed_reads(self) -> bool:
+        """Whether another run or login would see more. Other gaps are lasting limits of Keystone."""
+        return any(gap.id in ("failed", "forbidden", "filtered") for gap in self.gaps)

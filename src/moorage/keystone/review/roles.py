@@ -43,7 +43,7 @@ def assigned_rows(facts: Facts, locate: Locate, date: str) -> Iterator[Row]:
         target = facts.place(scope.kind, scope.id)
         assigned = facts.role(item["role"]["id"])
         named = _named(facts, item, target, inherited=scope.inherited)
-        declared, entry_ends = locate(named)
+        declared, entry_ends = locate(named) if named.holder else Declaration()  # without a name, nothing is known
         via = f"{named.holder}@{named.holder_domain}" if named.kind == "group" and named.holder else ""
         inherited_from = str(target) if scope.inherited else ""
 
