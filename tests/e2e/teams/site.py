@@ -105,10 +105,10 @@ class Site(CloudCommands):
 
 
 @contextmanager
-def site(folder, release=30):
+def site(folder, release=30, more_ldif=""):
     """The folder declares the ExternalKeystone and the backend. Nothing is applied yet."""
     with (
-        corp(folder / "directory", more_ldif=f"{GROUP_LDIF}\n{_OTHER_GROUP_LDIF}") as directory,
+        corp(folder / "directory", more_ldif=f"{GROUP_LDIF}\n{_OTHER_GROUP_LDIF}\n{more_ldif}") as directory,
         existing_cloud(folder / "cloud", release=release, domain_configurations_from_database=True) as cloud,
     ):
         credential = {"passwordSecretRef": {"name": "unused"}}
