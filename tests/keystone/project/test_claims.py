@@ -160,7 +160,9 @@ def test_evidence_comes_from_the_keystone_the_backends_and_the_record():
         "k1",
         ("a1", "c1"),
         frozenset({"k0", "b1", "b2"}),
-        frozenset({("corp-domain", "staff", "member"), ("former", "ops", "member"), ("", "guests", "member")}),
+        frozenset(
+            TeamRole(*holder, "member") for holder in (("corp-domain", "staff"), ("former", "ops"), ("", "guests"))
+        ),
     )
     assert claimant_of(resource(reference={"name": "keystone"}, groups=None), stored("keystone", "k"), [])[:3] == (
         DEPLOYED,

@@ -89,6 +89,7 @@ async def test_cloud_follows_the_files(teams, seed):
 
     for _ in range(STEPS):
         before = {team.file: team.granted() for team in model}
+        removed = [team for team in model if team.id and not team.is_declared]
         for team in rng.sample(model, rng.randint(1, len(model))):
             if team.is_declared and rng.random() < 0.3:
                 team.is_declared = False
@@ -105,6 +106,11 @@ async def test_cloud_follows_the_files(teams, seed):
             assert old & new <= roles_of(teams, team) <= old | new, "a crash neither cuts nor widens access"
 
         await teams.env.settle()
+        for team in removed:
+            if of_user := {item for item in team.granted() if item[0] == "robot"}:
+                assert roles_of(teams, team) == team.granted() - of_user, "a restored file needs a user confirmed"
+                await teams.force(team.file)
+
         for team in model:
             if team.is_declared:
                 team.id = team.id or teams.project(team.name)["id"]

@@ -90,13 +90,13 @@ async def test_role_that_moved_to_a_project_is_not_reported_as_lost(site):
 
 async def test_emptied_file_is_named_when_a_project_is_pruned(site):
     await site.apply(project(), directory())
-    (site.folder / "teams").mkdir()
-    (site.folder / "teams/optics.yaml").write_text("# kind: KeystoneProject\n")
-    (site.folder / "teams/values.yaml").write_text("replicas: 2\n")
-    assert "WARNINGS" not in await site.change("plan", "--prune", "-f", site.folder / "teams")
+    (site.folder / "projects").mkdir()
+    (site.folder / "projects/optics.yaml").write_text("# kind: KeystoneProject\n")
+    (site.folder / "projects/values.yaml").write_text("replicas: 2\n")
+    assert "WARNINGS" not in await site.change("plan", "--prune", "-f", site.folder / "projects")
 
     site.declare(directory())
-    output = await site.change("plan", "--prune", "-f", site.folder / "teams", status=4)
+    output = await site.change("plan", "--prune", "-f", site.folder / "projects", status=4)
 
     assert output.count("is empty") == output.count("optics.yaml: is empty") == 1
 
