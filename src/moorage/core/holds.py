@@ -60,6 +60,11 @@ def requested_force(annotations: Annotations) -> str:
     return (annotations or {}).get(FORCE_ROLLOUT, "")
 
 
+def has_force(annotations: Annotations) -> bool:
+    """Whether the annotation is set, for a file that may not set it. This never shows that a change is forced."""
+    return bool(requested_force(annotations))
+
+
 def held_warnings(edits: Sequence[Edit], annotations: Annotations = None) -> list[str]:
     """Build the admission warnings for edits that the controller holds back, unless the annotations force them.
 

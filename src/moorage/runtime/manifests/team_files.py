@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from moorage.core.edits import FORCE_ROLLOUT
+from moorage.core.holds import has_force
 from moorage.core.meta import JsonObject, Key, text_at, value_at
 from moorage.core.pause import PAUSE, RESTORED, is_paused
 from moorage.core.reclaim import RECLAIM
@@ -22,7 +23,7 @@ from .notes import Blocked
 FOLDER: Final = "teams"
 KIND: Final = "KeystoneProject"
 _GROUP: Final = "keystone.openstack.c5c3.io/"
-_OF_OWNER: Final = (PAUSE, RESTORED, FORCE_ROLLOUT, RECLAIM)
+_OF_OWNER: Final = "only the cloud's owner can pause, force or reclaim; remove it"
 
 
 def team_path(file: str, roots: Iterable[str]) -> str:
@@ -59,9 +60,11 @@ def owners_annotations(obj: JsonObject) -> Iterator[str]:
     if not isinstance(annotations, dict):
         return
 
-    for name in _OF_OWNER:
+    for name in (PAUSE, RESTORED, RECLAIM):
         if name in annotations and (name != PAUSE or is_paused(obj)):
-            yield f"metadata.annotations[{name}]: only the cloud's owner can pause, force or reclaim; remove it"
+            yield f"metadata.annotations[{name}]: {_OF_OWNER}"
+    if has_force(annotations):
+        yield f"metadata.annotations[{FORCE_ROLLOUT}]: {_OF_OWNER}"
 
 
 def copies(teams: Sequence[Manifest], others: Sequence[Manifest]) -> Iterator[Blocked]:
