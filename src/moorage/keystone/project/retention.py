@@ -17,7 +17,9 @@ def retention_changes(state: ProjectState) -> dict[str, object]:
     if marker is None or marker.retention is None:
         retention = Retention.ENABLED if project.enabled else Retention.DISABLED
         digests = sorted(role.digest for role in state.claimant.team)
-        room = (TAGS_PER_PROJECT - len(project.tags) - 1) * DIGESTS_PER_TAG  # a cut list only needs mode: Adopt
+
+        # Keystone limits a project's tags. If some digests do not fit, the team can return only with mode: Adopt.
+        room = (TAGS_PER_PROJECT - len(project.tags) - 1) * DIGESTS_PER_TAG
         team = frozenset(digests[: max(room, 0)])
         marker = own_marker(state.resource, state.claimant, marker)._replace(retention=retention, team=team)
 
